@@ -8,9 +8,9 @@ import { unlessBusy } from '../../../storage/ports.js';
 import { WireViolation } from '../../../wire/violation.js';
 import type { CommittedFrames } from './committed-frames.js';
 import { HeldRanges } from './held-ranges.js';
+import { IdlePart, NOT_KNOWN, PARTS_TABLE, type QueueRow } from './idle-part.js';
 import { Offers } from './offers.js';
 
-const TABLE = 'shared';
 /** Sequences read from the index at a time. */
 export const PAGE = 256;
 /** Who holds a record between `take` and `handOver`. */
@@ -19,17 +19,15 @@ export const NOBODY = 0;
 export const RECALLING = 1;
 /** Nobody who could have it is free: it is looked at again then, and does not hold up those behind it. */
 const LATER: Release = { delayMs: 500, counts: false, position: 'order' };
-const NOT_KNOWN = -1;
+/** A part that has read no record for this long gives up its cursor. Opening it again costs about as much as a few messages. */
+const UNUSED_MS = 30_000;
 /** Scratch memory of `#readOn`, shared by all parts of the thread. */
 const indexPage = new Float64Array(PAGE);
+/** Scratch memory of `takes` and `drop`. */
+const takenPage = new Float64Array(PAGE);
 
 /** Every record of an index can be given: what became too old is found when it is read. */
 const ALL: RecordReader = { look: () => 'ok' };
-
-export interface QueueRow {
-  readonly key: string;
-  readonly start: Sequence;
-}
 
 /*
   The queue of one shared subscription in one group of the journal: a cursor (journal/cursor) over the sequences of the index of its filter.
@@ -37,11 +35,7 @@ export interface QueueRow {
     floor                          tail                              the log's end
     settled, taken and waiting ... | in the index, not looked at     |
 
-  The cursor knows of sequences below `tail`: those between two of the index are settled in passing. Rows, in the table `shared` of the group:
-
-    <number>.q    what it is: JSON
-    <number>.t    tail, a 64-bit float
-    <number>.h, .c.., .d..    the cursor's journal
+  The cursor knows of sequences below `tail`: those between two of the index are settled in passing. idle-part.ts has the rows.
 */
 export class QueuePart {
   readonly log: GroupLog;
@@ -60,6 +54,9 @@ export class QueuePart {
   committed: CommittedFrames | null = null;
   readonly #table: StateTable;
   readonly #number: number;
+  readonly #key: string;
+  /** The names of its stored rows other than `q`, without the number. */
+  readonly #rowNames = new Set<string>();
   /** It counts the records of the ranges as unread. Call `#drainRanges` before anything that depends on who holds a record. */
   readonly #cursor: QueueCursor;
   readonly #ranges = new HeldRanges();
@@ -70,12 +67,14 @@ export class QueuePart {
   readonly #sink: RowSink;
   readonly #waiter = new Waiter({ consumer: NOBODY, messages: Number.POSITIVE_INFINITY });
   readonly #taken = newTaken();
-  readonly #page = new Float64Array(PAGE);
   #tail: Sequence;
   #tailWritten: Sequence;
   /** The first sequence that the index has of it. */
   #from: Sequence = NOT_KNOWN;
   #isDirty = true;
+  /** The tail at the last call of `maybeClose`, and since when it has had that value. */
+  #tailSeen: Sequence = NOT_KNOWN;
+  #tailSeenAtMs = 0;
 
   private constructor(log: GroupLog, number: number, filter: string, { key, start }: QueueRow, cursor: QueueCursor, tail: Sequence) {
     this.log = log;
@@ -83,24 +82,28 @@ export class QueuePart {
     this.filter = filter;
     this.start = start;
     this.#number = number;
-    this.#table = log.table(TABLE);
+    this.#key = key;
+    this.#table = log.table(PARTS_TABLE);
     this.#cursor = cursor;
     this.#tail = tail;
     this.#tailWritten = tail;
     this.#sink = {
-      put: (name, value) => this.#table.put(`${number}.${name}`, value),
-      delete: (name) => this.#table.delete(`${number}.${name}`),
+      put: (name, value) => {
+        this.#rowNames.add(name);
+        this.#table.put(`${number}.${name}`, value);
+      },
+      delete: (name) => {
+        this.#rowNames.delete(name);
+        this.#table.delete(`${number}.${name}`);
+      },
     };
   }
 
-  /** Begins with what is published from now on. */
-  static create(log: GroupLog, key: string, filter: string): QueuePart {
-    const start = log.nextSequence;
-    const number = nextNumber(log);
-    const row: QueueRow = { key, start };
-    const part = new QueuePart(log, number, filter, row, createCursor(CURSOR_OPTIONS, start), start);
+  /** Gives an idle part a cursor. */
+  static open({ log, number, key, filter, floor: start, from }: IdlePart): QueuePart {
+    const part = new QueuePart(log, number, filter, { key, start }, createCursor(CURSOR_OPTIONS, start), start);
     part.#tailWritten = NOT_KNOWN;
-    part.#sink.put('q', new TextEncoder().encode(JSON.stringify(row)));
+    part.#from = from;
     return part;
   }
 
@@ -109,37 +112,47 @@ export class QueuePart {
     log: GroupLog,
     filterOf: (key: string) => string,
     onDamaged: (key: string) => void,
-  ): (readonly [key: string, part: QueuePart])[] {
+  ): (readonly [key: string, part: QueuePart | IdlePart])[] {
     const rows = new Map<number, Map<string, Uint8Array>>();
-    for (const [name, value] of log.table(TABLE).entries()) {
+    for (const [name, value] of log.table(PARTS_TABLE).entries()) {
       const dot = name.indexOf('.');
       const number = Number(name.slice(0, dot));
       const own = rows.get(number) ?? new Map<string, Uint8Array>();
       own.set(name.slice(dot + 1), value.slice());
       rows.set(number, own);
     }
-    const parts: (readonly [string, QueuePart])[] = [];
+    const parts = new Map<string, QueuePart | IdlePart>();
     for (const [number, own] of rows) {
       const row = readRow(own.get('q'));
       if (row === null) continue;
-      const tailRow = own.get('t');
       own.delete('q');
+      if (own.size === 0) {
+        parts.set(row.key, new IdlePart(log, number, filterOf(row.key), row, row.start));
+        continue;
+      }
+      const names = [...own.keys()];
+      const tailRow = own.get('t');
       own.delete('t');
       const tail = tailRow === undefined || own.size === 0 ? row.start : new DataView(tailRow.buffer, tailRow.byteOffset).getFloat64(0);
       const restored = restoreOr(own, tail);
       const cursor = restored ?? createCursor(CURSOR_OPTIONS, row.start);
       const part = new QueuePart(log, number, filterOf(row.key), row, cursor, restored === null ? row.start : tail);
+      for (const name of names) part.#rowNames.add(name);
       if (restored === null && own.size > 0) {
         onDamaged(row.key);
         for (const key of own.keys()) part.#sink.delete(key);
       }
       part.#from = row.start;
-      parts.push([row.key, part]);
+      parts.set(row.key, part);
     }
-    const byKey = new Map(parts);
-    Offers.restore(log, (key) => byKey.get(key)?.offers);
-    for (const [, part] of parts) part.inDoubt = part.settleTaken(NOBODY);
-    return parts;
+    Offers.restore(log, (key) => {
+      const found = parts.get(key);
+      const part = found instanceof IdlePart ? QueuePart.open(found) : found;
+      if (part !== undefined) parts.set(key, part);
+      return part?.offers;
+    });
+    for (const part of parts.values()) if (part instanceof QueuePart) part.inDoubt = part.settleTaken(NOBODY);
+    return [...parts];
   }
 
   /** Passes the losses at the end of the index. No waiting record would make the queue read that far. */
@@ -184,8 +197,8 @@ export class QueuePart {
   /** Whether a committed record is in the index of this queue: the first ones that come may have been appended before the queue began. */
   takes(sequence: Sequence): boolean {
     if (this.#from === NOT_KNOWN) {
-      if (this.#read(this.start, this.#page) === 0) return false;
-      this.#from = this.#page[0];
+      if (this.#read(this.start, takenPage) === 0) return false;
+      this.#from = takenPage[0];
     }
     return sequence >= this.#from;
   }
@@ -322,9 +335,9 @@ export class QueuePart {
   drop(nowMs: number, count: number): number {
     let dropped = 0;
     while (dropped < count) {
-      const taken = this.take(nowMs, this.#page, Math.min(PAGE, count - dropped));
+      const taken = this.take(nowMs, takenPage, Math.min(PAGE, count - dropped));
       if (taken === 0) break;
-      for (let i = 0; i < taken; i += 1) this.settle(this.#page[i]);
+      for (let i = 0; i < taken; i += 1) this.settle(takenPage[i]);
       dropped += taken;
     }
     return dropped;
@@ -348,8 +361,24 @@ export class QueuePart {
   /** Its rows go. */
   remove(): void {
     this.offers.clear();
-    const prefix = `${this.#number}.`;
-    for (const [key] of [...this.#table.entries()]) if (key.startsWith(prefix)) this.#table.delete(key);
+    for (const name of ['q', ...this.#rowNames]) this.#sink.delete(name);
+  }
+
+  /**
+   * Replaces the rows by that of an idle part, if all records are settled and none has come for some time. This object must not be used
+   * afterwards. The change is one entry, so a later lead finds either form, and both have the same messages.
+   */
+  maybeClose(nowMs: number): IdlePart | null {
+    if (this.#tailSeen !== this.#tail) {
+      this.#tailSeen = this.#tail;
+      this.#tailSeenAtMs = nowMs;
+    }
+    if (nowMs - this.#tailSeenAtMs < UNUSED_MS || !this.offers.isEmpty || this.lost > 0 || this.floor < this.#tail) return null;
+    const idle = new IdlePart(this.log, this.#number, this.filter, { key: this.#key, start: this.#tail }, this.#from);
+    if (idle.hasRecords) return null;
+    for (const name of [...this.#rowNames]) this.#sink.delete(name);
+    idle.write();
+    return idle;
   }
 
   /** Moves the records of the ranges into the cursor one by one, and ends the list of `next`. @returns the cursor. */
@@ -392,12 +421,6 @@ export class QueuePart {
 
 /** Deliveries do not count: a member that is lost says nothing of the message. */
 const CURSOR_OPTIONS = { redelivery: 'offset', deltasMax: 256 } as const;
-
-function nextNumber(log: GroupLog): number {
-  let last = 0;
-  for (const [name] of log.table(TABLE).entries()) last = Math.max(last, Number(name.slice(0, name.indexOf('.'))));
-  return last + 1;
-}
 
 function readRow(bytes: Uint8Array | undefined): QueueRow | null {
   if (bytes === undefined) return null;

@@ -1,5 +1,6 @@
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { ShardFilters } from '../filters/shard-filters.js';
+import { IdlePart, lastPartNumber } from './idle-part.js';
 import type { MissingPart } from './ports.js';
 import type { SharedQueue } from './shared-queue.js';
 
@@ -16,6 +17,8 @@ const NONE: readonly SharedQueue[] = [];
 export class QueuePlacement {
   readonly #filters: QueueFilters;
   readonly #logs = new Map<GroupId, GroupLog>();
+  /** The highest number of a part in each log group that has begun one during its lead. */
+  readonly #lastNumbers = new Map<GroupId, number>();
   /** The queues that have parts, by their inner filter. */
   readonly #byFilter = new Map<string, readonly SharedQueue[]>();
 
@@ -25,6 +28,7 @@ export class QueuePlacement {
 
   beginLead(log: GroupLog): void {
     this.#logs.set(log.id, log);
+    this.#lastNumbers.delete(log.id);
   }
 
   ofFilter(filter: string): readonly SharedQueue[] {
@@ -35,12 +39,18 @@ export class QueuePlacement {
   place(queue: SharedQueue, logs: readonly GroupLog[] = this.logsOf(this.#filters.versions.groupsOf(queue.filter))): void {
     if (logs.length === 0) return;
     const others = this.ofFilter(queue.filter);
-    queue.begin(logs);
+    for (const log of logs) if (!queue.parts.has(log.id)) this.#beginPart(queue, log);
     if (!others.includes(queue)) {
       this.#byFilter.set(queue.filter, [...others, queue]);
       this.#filters.interest.add(queue.filter);
     }
     this.#filters.indexed.onWanted(queue.filter);
+  }
+
+  #beginPart({ key, filter, parts }: SharedQueue, log: GroupLog): void {
+    const number = (this.#lastNumbers.get(log.id) ?? lastPartNumber(log)) + 1;
+    this.#lastNumbers.set(log.id, number);
+    parts.set(IdlePart.create(log, number, key, filter));
   }
 
   /** Ends the queue in all groups of this shard. */
@@ -56,7 +66,7 @@ export class QueuePlacement {
 
   /** The groups among these that this shard leads. */
   logsOf(groups: Iterable<GroupId>): GroupLog[] {
-    return [...groups].flatMap((group) => this.#logs.get(group) ?? []);
+    return Array.from(groups, (group) => this.#logs.get(group)).filter((log) => log !== undefined);
   }
 
   missingParts(isMeant: (filter: string) => boolean): MissingPart[] {
@@ -65,8 +75,9 @@ export class QueuePlacement {
 
   /** The parts that a queue needs on other shards. One that is in every group needs none, because each shard begins its own. */
   missingOf({ key, filter, parts }: SharedQueue): MissingPart[] {
-    const [home] = parts.keys();
+    const home = parts.logs.at(0)?.id;
     if (home === undefined || this.#filters.versions.isEverywhere(filter)) return [];
-    return this.#filters.versions.groupsOf(filter).flatMap((group) => (this.#logs.has(group) ? [] : [[home, key, group] as const]));
+    const elsewhere = this.#filters.versions.groupsOf(filter).filter((group) => !this.#logs.has(group));
+    return elsewhere.map((group) => [home, key, group]);
   }
 }

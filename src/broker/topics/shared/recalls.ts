@@ -59,6 +59,6 @@ export class Recalls {
 }
 
 function openOffers({ queue, part, offers }: Recall): Sequence[] {
-  if (queue.parts.get(part.log.id) !== part) return [];
+  if (queue.parts.findOpen(part.log.id) !== part) return [];
   return offers.filter(([sequence, offer]) => part.offers.get(sequence) === offer).map(([sequence]) => sequence);
 }

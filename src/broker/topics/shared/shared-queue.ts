@@ -7,7 +7,8 @@ import type { Given } from './given.js';
 import { EXPIRED, type QueueDrop, type QueuedGroup, type QueueView, type SharedPolicy, type SharedQueueHost } from './ports.js';
 import { BASE_WINDOW, type QueueMember } from './queue-member.js';
 import { QueueMembers } from './queue-members.js';
-import { NOBODY, oldestTimeOf, PAGE, QueuePart, RECALLING } from './queue-part.js';
+import { NOBODY, oldestTimeOf, PAGE, type QueuePart, RECALLING } from './queue-part.js';
+import { QueueParts } from './queue-parts.js';
 
 /** What one turn gives of one group of the journal. */
 const RECORDS_PER_TURN = 1024;
@@ -42,7 +43,7 @@ export class SharedQueue implements QueuedGroup {
   readonly filter: string;
   #policy: SharedPolicy;
   readonly members: QueueMembers;
-  readonly parts: Map<GroupId, QueuePart> = new Map();
+  readonly parts: QueueParts = new QueueParts();
   /** Since when nobody is left for whom it would be kept. 0: somebody is. Infinity: the homes are being asked. */
   unwantedSinceMs = 0;
   /** Only members with clean sessions want it, so it ends with the last of them. */
@@ -82,21 +83,16 @@ export class SharedQueue implements QueuedGroup {
   }
 
   get logs(): GroupLog[] {
-    return Array.from(this.parts.values(), ({ log }) => log);
-  }
-
-  /** Keeps what is published from now on in these groups. */
-  begin(logs: readonly GroupLog[]): void {
-    for (const log of logs) if (!this.parts.has(log.id)) this.parts.set(log.id, QueuePart.create(log, this.key, this.filter));
+    return this.parts.logs;
   }
 
   takes(group: GroupId, sequence: Sequence): boolean {
-    return this.parts.get(group)?.takes(sequence) ?? false;
+    return this.parts.open(group)?.takes(sequence) ?? false;
   }
 
   note(group: GroupId, sequence: Sequence, count: number, publisherHash: number): void {
     if (this.policy.strategy === 'hash-client' && publisherHash !== 0) {
-      const publishers = this.parts.get(group)?.publishers;
+      const publishers = this.parts.open(group)?.publishers;
       if (publishers !== undefined)
         for (let i = 0; i < count && publishers.size < PUBLISHERS_MAX; i += 1) publishers.set(sequence + i, publisherHash);
     }
@@ -104,7 +100,7 @@ export class SharedQueue implements QueuedGroup {
   }
 
   noteFrames(group: GroupId, sequence: Sequence, count: number, bytes: Uint8Array, offset: number, version: 4 | 5): void {
-    const part = this.parts.get(group);
+    const part = this.parts.open(group);
     if (part === undefined) return;
     part.committed ??= new CommittedFrames();
     part.committed.add(sequence, count, bytes, offset, version);
@@ -115,7 +111,7 @@ export class SharedQueue implements QueuedGroup {
    * @param isDraining leaves the records on the disk to the next leader. That leader will not have those in memory.
    */
   give(isDraining = false): boolean {
-    const parts = [...this.parts.values()];
+    const parts = this.parts.withRecords();
     const nowMs = this.#desk.host.nowMs();
     let hasMore = false;
     this.members.age(nowMs, this.policy.isDurable);
@@ -152,7 +148,7 @@ export class SharedQueue implements QueuedGroup {
 
   /** Rows of the open commit. */
   write(): void {
-    for (const part of this.parts.values()) {
+    for (const part of this.parts.allOpen()) {
       if (part.isDirty) part.write();
       this.countDrops(part.lost, 'removed');
       part.lost = 0;
@@ -161,30 +157,30 @@ export class SharedQueue implements QueuedGroup {
 
   /** The member has acknowledged these messages. Those that another member has by now are not settled. */
   settleRange(member: QueueMember, group: GroupId, first: Sequence, count: number): void {
-    this.parts.get(group)?.settleRange(first, count, member.consumer);
+    this.parts.open(group)?.settleRange(first, count, member.consumer);
   }
 
   /** A member has room again, which may be what records wait for that the other members have refused. */
   onAcknowledged(count: number, nowMs: number): void {
     this.activeAtMs = nowMs;
     let rest = count;
-    for (const part of this.parts.values()) if (rest > 0 && part.refusals.size > 0) rest -= part.wakeEarly(nowMs, rest);
+    for (const part of this.parts.allOpen()) if (rest > 0 && part.refusals.size > 0) rest -= part.wakeEarly(nowMs, rest);
   }
 
   /** The session has the messages in its rows. A note about no offer of that session is about an earlier life of a group in memory. */
   onTaken(group: GroupId, uid: number, sequences: readonly Sequence[]): void {
-    const part = this.parts.get(group);
+    const part = this.parts.open(group);
     if (part === undefined) return;
     for (const sequence of sequences) if (part.offers.get(sequence)?.session?.[1] === uid) part.settle(sequence);
   }
 
   release(member: QueueMember, group: GroupId, sequence: Sequence): void {
-    this.parts.get(group)?.release(sequence, member.consumer, this.#desk.host.nowMs());
+    this.parts.open(group)?.release(sequence, member.consumer, this.#desk.host.nowMs());
   }
 
   /** The member may not have it: another gets it, if there is one that may. */
   refuse(member: QueueMember, group: GroupId, sequence: Sequence): void {
-    const part = this.parts.get(group);
+    const part = this.parts.open(group);
     if (part === undefined || part.holderOf(sequence) !== member.consumer) return;
     part.refuse(sequence, member.consumer);
     const refusal = part.refusals.get(sequence);
@@ -195,7 +191,7 @@ export class SharedQueue implements QueuedGroup {
   }
 
   hasOffersTo({ consumer }: QueueMember): boolean {
-    return [...this.parts.values()].some(({ offers }) => offers.hasAnyTo(consumer));
+    return [...this.parts.allOpen()].some(({ offers }) => offers.hasAnyTo(consumer));
   }
 
   /**
@@ -205,7 +201,7 @@ export class SharedQueue implements QueuedGroup {
   releaseAll(member: QueueMember): number {
     const nowMs = this.#desk.host.nowMs();
     let settled = 0;
-    for (const part of this.parts.values()) {
+    for (const part of this.parts.allOpen()) {
       if (!member.isDurable) settled += part.settleTaken(member.consumer);
       part.releaseAll(member.consumer, nowMs);
     }
@@ -216,7 +212,7 @@ export class SharedQueue implements QueuedGroup {
   onTick(nowMs: number): void {
     this.members.age(nowMs, this.policy.isDurable);
     let waiting = 0;
-    for (const part of this.parts.values()) {
+    for (const part of this.parts.withRecords()) {
       part.passLosses();
       if (part.wake(nowMs) || part.lost > 0) this.#desk.noteDirty(this);
       waiting += part.waiting;
@@ -225,32 +221,32 @@ export class SharedQueue implements QueuedGroup {
     const limit = this.#messagesMax(waiting, nowMs - this.activeAtMs < ACTIVE_MS);
     if (waiting > limit) unlessBusy(() => this.#dropOldest(limit, nowMs), undefined);
     if (waiting > 0 && this.members.room > 0) this.#desk.noteDirty(this);
+    this.parts.closeUnused(nowMs);
   }
 
   /** Nobody wants it any more: what waits is gone. */
   end(): void {
     let waiting = 0;
     let lost = 0;
-    for (const part of this.parts.values()) {
+    for (const part of this.parts.withRecords()) {
       waiting += unlessBusy(() => part.countWaiting(), part.waiting) + part.held;
-      part.remove();
       lost += part.lost + part.lostAhead;
     }
-    this.parts.clear();
+    this.parts.removeAll();
     this.countDrops(waiting, 'ended');
     this.countDrops(lost, 'removed');
   }
 
   /** Nothing waits and nobody has anything. */
   get isEmpty(): boolean {
-    for (const part of this.parts.values()) if (part.waiting > 0 || part.held > 0) return false;
+    for (const part of this.parts.withRecords()) if (part.waiting > 0 || part.held > 0) return false;
     return true;
   }
 
   view(): QueueView {
     let waiting = 0;
     let inHand = 0;
-    for (const [_group, part] of this.parts) {
+    for (const part of this.parts.withRecords()) {
       waiting += part.waiting;
       inHand += part.held;
     }
@@ -264,7 +260,7 @@ export class SharedQueue implements QueuedGroup {
       members,
       waiting,
       inHand,
-      oldestAtMs: oldestTimeOf(this.parts.values()),
+      oldestAtMs: oldestTimeOf(this.parts.allOpen()),
     };
   }
 
@@ -368,7 +364,7 @@ export class SharedQueue implements QueuedGroup {
   #leavesAtOnce(waiting: number): boolean {
     if (waiting > Math.min(this.members.room, BASE_WINDOW * this.members.all.length)) return false;
     // A record that the free members have refused waits although there is room.
-    for (const { refusals } of this.parts.values()) if (refusals.size > 0) return false;
+    for (const { refusals } of this.parts.allOpen()) if (refusals.size > 0) return false;
     return true;
   }
 
@@ -376,7 +372,7 @@ export class SharedQueue implements QueuedGroup {
   #meanBytes(): number {
     let bytes = 0;
     let count = 0;
-    for (const { log, filter, oldest } of this.parts.values()) {
+    for (const { log, filter, oldest } of this.parts.allOpen()) {
       const sequences = new Float64Array(SAMPLE_RECORDS);
       try {
         const found = oldest === 0 ? 0 : (log.index(filter)?.read(oldest, sequences) ?? 0);
@@ -394,7 +390,7 @@ export class SharedQueue implements QueuedGroup {
 
   /** Each part gives its share: nobody knows the order among them. @throws StoreError busy before it has dropped anything. */
   #dropOldest(limit: number, nowMs: number): void {
-    const lengths = [...this.parts.values()].map((part) => ({ part, waiting: part.countWaiting() }));
+    const lengths = [...this.parts.allOpen()].map((part) => ({ part, waiting: part.countWaiting() }));
     const sum = lengths.reduce((all, { waiting }) => all + waiting, 0);
     const count = Math.min(sum - limit, DROPPED_PER_TICK);
     if (count <= 0) return;

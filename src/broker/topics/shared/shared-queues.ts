@@ -70,8 +70,8 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     const queues = new Set(this.#withoutLead.get(log.id));
     for (const [key, part] of QueuePart.restoreAll(log, filterOf, (damaged) => this.#onDamaged(damaged))) {
       const queue = this.#open(key);
-      queue.parts.set(log.id, part);
-      queue.countDrops(part.inDoubt, 'in-doubt');
+      queue.parts.set(part);
+      if (part instanceof QueuePart) queue.countDrops(part.inDoubt, 'in-doubt');
       queues.add(queue);
     }
     // A part whose beginning was not committed begins now. Nothing was promised of it yet.
@@ -81,7 +81,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     }
     this.#withoutLead.delete(log.id);
     for (const queue of queues) {
-      const part = queue.parts.get(log.id);
+      const part = queue.parts.findOpen(log.id);
       if (part === undefined || part.offers.isEmpty) continue;
       // The recall takes another way than the messages of the earlier lead, and must not overtake them.
       const fronts = new Set(queue.members.all.map(({ front }) => front));
@@ -109,6 +109,8 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
 
   extend(key: string, group: GroupId): void {
     const queue = this.#open(key);
+    // Every leader of a new queue asks for the parts of all others, which have usually begun them already.
+    if (queue.parts.has(group)) return;
     this.#placement.place(queue, this.#placement.logsOf([group]));
     this.noteDirty(queue);
   }
@@ -142,7 +144,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   }
 
   *positions(): Iterable<QueuePosition> {
-    for (const { parts } of this.#byKey.values()) yield* parts.values();
+    for (const { parts } of this.#byKey.values()) yield* parts.positions();
   }
 
   view(key: string): QueueView | null {
@@ -171,11 +173,12 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       return;
     }
     member.heldBatches += 1;
-    const parts = [...queue.parts];
+    const parts = [...queue.parts.allOpen()];
     this.host.whenCommitted(queue.logs, (uncommitted) => {
       member.heldBatches -= 1;
       // A group that lost the commit has these messages again, and one that was reopened later is recalling its offers.
-      const lost = member.isDurable ? parts.filter(([id, part]) => queue.parts.get(id) !== part).map(([id]) => id) : uncommitted;
+      const isReplaced = (part: QueuePart): boolean => queue.parts.findOpen(part.log.id) !== part;
+      const lost = member.isDurable ? parts.filter(isReplaced).map(({ log }) => log.id) : uncommitted;
       member.inHand = Math.max(0, member.inHand - given.remove(lost));
       // Its front was lost, and `onFrontLost` has dealt with these messages. Whoever has its number now is another member.
       if (!this.#isKnown(member)) return;
@@ -341,7 +344,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     queue.members.remove(member);
     const settled = queue.releaseAll(member);
     queue.write(); // An offer that is deleted must not be committed without its settlement.
-    if (member.isDurable) for (const part of queue.parts.values()) this.#recalls.add(this.host, queue, part, member.consumer);
+    if (member.isDurable) for (const part of queue.parts.allOpen()) this.#recalls.add(this.host, queue, part, member.consumer);
     this.noteDirty(queue);
     if (queue.isTransient && queue.isQueued && queue.members.all.length === 0) this.#placement.remove(queue);
     if (!queue.isQueued && queue.members.all.length === 0) this.#byKey.delete(queue.key);

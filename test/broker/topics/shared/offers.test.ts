@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
+import { IdlePart } from '../../../../src/broker/topics/shared/idle-part.js';
 import { NOBODY, QueuePart } from '../../../../src/broker/topics/shared/queue-part.js';
 import { TEST_SEED } from '../../../seed.js';
 import { FakeGroupLog } from './fake-group-log.js';
@@ -12,13 +13,13 @@ function restore(log: FakeGroupLog): QueuePart {
   log.commit();
   log.crash();
   const [[, part]] = QueuePart.restoreAll(log, () => FILTER, assert.fail);
-  return part;
+  return part instanceof IdlePart ? QueuePart.open(part) : part;
 }
 
 /** A group whose queue has the records with the sequences 1 to 3. */
 function groupWithQueue(): { readonly log: FakeGroupLog; readonly part: QueuePart } {
   const log = new FakeGroupLog(0, FILTER);
-  const part = QueuePart.create(log, KEY, FILTER);
+  const part = QueuePart.open(IdlePart.create(log, 1, KEY, FILTER));
   for (const record of [0, 1, 2]) log.append(record);
   return { log, part };
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Given } from '../../../../src/broker/topics/shared/given.js';
+import { IdlePart } from '../../../../src/broker/topics/shared/idle-part.js';
 import type { SharedQueueHost } from '../../../../src/broker/topics/shared/ports.js';
 import { QueueMember } from '../../../../src/broker/topics/shared/queue-member.js';
 import { SharedQueue } from '../../../../src/broker/topics/shared/shared-queue.js';
@@ -35,7 +36,7 @@ function openQueue() {
   } as const;
   const desk = { host: host as SharedQueueHost, takeGiven: () => new Given(), give: () => {}, noteDirty: () => {} };
   const queue = new SharedQueue(`$share/workers/${FILTER}`, FILTER, policy, 1, desk);
-  queue.begin([log]);
+  queue.parts.set(IdlePart.create(log, 1, queue.key, FILTER));
   const member = new QueueMember(2, 0, 1, null, 1, 0, 100);
   queue.members.all.push(member);
   for (let record = 0; record < 10; record += 1) log.append(record);
