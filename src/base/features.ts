@@ -56,6 +56,8 @@ const LEVELS = {
   'relays-wait': 13,
   /** Every shard tells which filters it watches by shapes, so other topics that fit a shape need no index. */
   'shaped-filters': 13,
+  /** A request carries a large value once for all its writes to queues. */
+  'shared-write-values': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

@@ -155,7 +155,8 @@ export interface PartitionLog {
   open(nowMs: number, isInOrder?: boolean): OpenBatch;
   /**
    * Like `open`, for exactly one record, which the caller appends with an empty value. `read` shows it with `value`, of which a segment
-   * stores one copy for all partitions. Reads by sequence, loans and tiering do not support such records.
+   * stores one copy for all partitions. Reads by sequence, loans and tiering do not support such records. A view that is
+   * passed again must have the same bytes, because it is not read again.
    */
   openShared(nowMs: number, value: Uint8Array): OpenBatch;
   /**

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { BufferPool } from '../../base/buffer-pool.js';
 import type { Delivery, MessageBatch, QueueMessage, QueueRecord } from './ports.js';
 import { type MessageRanges, SHORT_MESSAGE_BYTES_MAX, sizeOf } from './records.js';
@@ -9,12 +10,15 @@ import { type MessageRanges, SHORT_MESSAGE_BYTES_MAX, sizeOf } from './records.j
     message    priority u8 | TTL f64 | record
     delivery   priority u8 | enqueued at f64 | redelivered u8 | failures u32 | tag f64 | note | record
     record     key | headers | value        each of them, and the note, is a length i32 and its bytes
+
+  In a message, a value with the length -2 has no bytes here. It is the next of the shared values that its write carries.
 */
 const MESSAGE_HEAD_BYTES = 9;
 const DELIVERY_HEAD_BYTES = 22;
 const LENGTH_BYTES = 4;
 const RECORD_LENGTHS_BYTES = 3 * LENGTH_BYTES;
 const NULL = -1;
+const BY_REFERENCE = -2;
 const GROWTH = 2;
 
 /** A position in packed bytes. */
@@ -55,6 +59,13 @@ class Packed {
     return new Uint8Array(this.#buffer, this.#byteOffset + this.take(length), length);
   }
 
+  /** Moves over the mark of a value that was added by reference. @returns false if another field follows. */
+  skipReference(): boolean {
+    if (this.view.getInt32(this.at, true) !== BY_REFERENCE) return false;
+    this.at += LENGTH_BYTES;
+    return true;
+  }
+
   readOrNull(): Uint8Array | null {
     if (this.view.getInt32(this.at, true) !== NULL) return this.read();
     this.at += LENGTH_BYTES;
@@ -65,6 +76,7 @@ class Packed {
 /** Packs messages as they come, into a buffer of the pool that grows. */
 export class MessagePacker implements MessageBatch {
   isShared = false;
+  readonly values: Uint8Array[] = [];
   readonly #buffers: BufferPool;
   #packed: Packed;
 
@@ -80,6 +92,15 @@ export class MessagePacker implements MessageBatch {
   add(message: QueueMessage): void {
     this.isShared ||= message.isShared === true;
     this.#begin(sizeOf(message), message.priority, message.ttlMs).writeRecord(message);
+  }
+
+  addByReference(message: QueueMessage): void {
+    const packed = this.#begin(sizeOf(message) - message.value.length, message.priority, message.ttlMs);
+    packed.write(message.key);
+    packed.write(message.headers);
+    packed.view.setInt32(packed.take(LENGTH_BYTES), BY_REFERENCE, true);
+    this.isShared = true;
+    this.values.push(message.value);
   }
 
   addWithoutKey(keyLength: number, value: Uint8Array, priority: number, ttlMs: number | null): number {
@@ -117,24 +138,31 @@ export class MessagePacker implements MessageBatch {
   }
 }
 
-/** The messages are views of the bytes. */
-export function unpackMessages(bytes: Uint8Array, isShared = false): QueueMessage[] {
+/** The messages are views of the bytes. @param values those that were added by reference, in their order. */
+export function unpackMessages(bytes: Uint8Array, isShared = false, values: readonly Uint8Array[] = []): QueueMessage[] {
   const packed = new Packed(bytes);
   const { view } = packed;
   const messages: QueueMessage[] = [];
+  const referenced = values.values();
   while (packed.at < bytes.length) {
     const at = packed.take(MESSAGE_HEAD_BYTES);
     const ttlMs = view.getFloat64(at + 1, true);
     messages.push({
       key: packed.read(),
       headers: packed.readOrNull(),
-      value: packed.read(),
+      value: packed.skipReference() ? nextOf(referenced) : packed.read(),
       priority: view.getUint8(at),
       ttlMs: ttlMs === NULL ? null : ttlMs,
       isShared,
     });
   }
   return messages;
+}
+
+function nextOf(values: Iterator<Uint8Array, undefined>): Uint8Array {
+  const { value } = values.next();
+  assert(value !== undefined, 'a write carries the values that its messages refer to');
+  return value;
 }
 
 /** Reads packed messages in place, for as long as they are short and have no headers. It creates no object for a message. */
@@ -175,7 +203,7 @@ export class ShortMessages implements MessageRanges {
     if (view.getInt32(headersAt, true) !== NULL) return false;
     this.valueLength = view.getInt32(headersAt + LENGTH_BYTES, true);
     this.valueAt = headersAt + 2 * LENGTH_BYTES;
-    return this.keyLength + this.valueLength <= SHORT_MESSAGE_BYTES_MAX;
+    return this.valueLength !== BY_REFERENCE && this.keyLength + this.valueLength <= SHORT_MESSAGE_BYTES_MAX;
   }
 
   /** Moves past the message that `peek` has read. */

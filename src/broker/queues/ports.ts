@@ -115,7 +115,14 @@ export interface MessageBatch {
   readonly bytes: Uint8Array;
   /** Whether any of the messages is shared. That then holds for all of them. */
   readonly isShared: boolean;
+  /** The values that were added by reference. */
+  readonly values: readonly Uint8Array[];
   add(message: QueueMessage): void;
+  /**
+   * Adds a message for which `mayAddByReference` holds, without copying its value. Batches that are flushed together carry the same view
+   * once to each leader. Its bytes must not change before the outcome, nor after the outcome `unknown`.
+   */
+  addByReference(message: QueueMessage): void;
   /** Adds a message without headers. @returns the position in `bytes` at which the caller must write its key. */
   addWithoutKey(keyLength: number, value: Uint8Array, priority: number, ttlMs: number | null): number;
   /** Ends the batch, and returns its used bytes. */
@@ -250,6 +257,8 @@ export interface Queues {
   publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void;
   /** @param bytes the expected size of the messages. */
   openBatch(bytes: number): MessageBatch;
+  /** Whether the value is shared and large, and all nodes can read a batch that refers to it. */
+  mayAddByReference(message: QueueMessage): boolean;
   /** Like `publish`, but the batch leaves only with `flushBatches`, which sends one request to each leader. */
   publishBatch(queue: QueueName, batch: MessageBatch, done: (outcome: BatchOutcome) => void): void;
   flushBatches(): void;

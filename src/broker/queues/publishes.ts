@@ -1,10 +1,10 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { ShardCore } from '../core/shard-core.js';
-import type { ArrivedWrite, Writer, Writes } from '../core/writes/ports.js';
+import type { ArrivedWrite, WriteResult, Writer, Writes } from '../core/writes/ports.js';
 import type { GroupQueues } from './group-queues.js';
 import { ShortMessages, unpackMessages } from './packing.js';
-import type { BatchOutcome, PublishOutcome, QueueName } from './ports.js';
+import type { BatchOutcome, MessageBatch, PublishOutcome, QueueName } from './ports.js';
 import { groupOfQueue } from './requests.js';
 import { publishIn } from './serve-queues.js';
 
@@ -32,10 +32,12 @@ export class Publishes {
     return this.#writer.isStalled;
   }
 
-  /** @param messages packed bytes from the pool, which this call takes over. */
-  add(queue: QueueName, messages: Uint8Array, isShared: boolean, done: (outcome: BatchOutcome) => void): void {
+  /** Ends the batch, and takes over its buffer. */
+  add(queue: QueueName, batch: MessageBatch, done: (outcome: BatchOutcome) => void): void {
     const group = groupOfQueue(this.#context.journal, queue);
-    this.#writer.add(group, '', [queue, messages, isShared], messages.length, (result) => done(result === 'failed' ? 'unknown' : result));
+    const messages = batch.finish();
+    const onResult = (result: WriteResult<BatchOutcome>): void => done(result === 'failed' ? 'unknown' : result);
+    this.#writer.add(group, '', [queue, messages, batch.isShared], messages.length, onResult, batch.values);
   }
 
   flush(): void {
@@ -47,7 +49,7 @@ export class Publishes {
     const group = this.#groupOf(write.log);
     const short = new ShortMessages(messages);
     group.find(queue)?.appendShort(short);
-    const others = publishIn(this.#context, group, queue, unpackMessages(short.rest, isShared));
+    const others = publishIn(this.#context, group, queue, unpackMessages(short.rest, isShared, write.values));
     const first = short.count > 0 || others.length === 0 ? 'stored' : others[0];
     if (others.some((outcome) => outcome !== first)) write.setOutcome(new Array<PublishOutcome>(short.count).fill('stored').concat(others));
     else if (first !== 'stored') write.setOutcome(first);

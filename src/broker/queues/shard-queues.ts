@@ -28,6 +28,7 @@ import {
   type Queues,
 } from './ports.js';
 import { Publishes } from './publishes.js';
+import { isWorthSharing } from './records.js';
 import { DECLARE, DELETE, DESCRIBE, groupOfQueue, ORDER, PURGE } from './requests.js';
 import { publishIn, serveQueues } from './serve-queues.js';
 
@@ -124,8 +125,12 @@ export class ShardQueues implements Queues {
     return new MessagePacker(this.#context.buffers, bytes);
   }
 
+  mayAddByReference(message: QueueMessage): boolean {
+    return isWorthSharing(message) && this.#context.features.has('shared-write-values');
+  }
+
   publishBatch(queue: QueueName, batch: MessageBatch, done: (outcome: BatchOutcome) => void): void {
-    this.#publishes.add(queue, batch.finish(), batch.isShared, done);
+    this.#publishes.add(queue, batch, done);
   }
 
   flushBatches(): void {

@@ -18,7 +18,7 @@ export class SharedValue {
   usedAtTick = 0;
   /** A batch has counted the bytes as pending. */
   isCounted = false;
-  readonly #id: number;
+  readonly id: number;
   readonly #lane: LostCommits;
   #place: EntryPlace | null = null;
   /** The lane's count when the value was written. After a further loss, another entry may have that place. */
@@ -26,7 +26,7 @@ export class SharedValue {
 
   constructor(bytes: Buffer, id: number, lane: LostCommits) {
     this.bytes = bytes;
-    this.#id = id;
+    this.id = id;
     this.#lane = lane;
   }
 
@@ -35,10 +35,10 @@ export class SharedValue {
     const { commitsLost } = this.#lane;
     const stored = this.#place?.segment === sink.place.segment && this.#commitsLost === commitsLost ? this.#place : null;
     const linkAt = sink.begin(BLOCK.link, LINK_BYTES);
-    writeLink(sink.bytes, linkAt, stored ?? sink.place, this.#id);
+    writeLink(sink.bytes, linkAt, stored ?? sink.place, this.id);
     if (stored !== null) return;
     const at = sink.begin(BLOCK.value, VALUE_HEAD_BYTES + this.bytes.length);
-    writeU32(sink.bytes, at, this.#id);
+    writeU32(sink.bytes, at, this.id);
     sink.bytes.set(this.bytes, at + VALUE_HEAD_BYTES);
     this.#place = sink.place;
     this.#commitsLost = commitsLost;
@@ -50,6 +50,8 @@ export class SharedValues {
   readonly #lane: LostCommits;
   /** The keys are checksums. The least recently used value comes first. */
   readonly #recent = new Map<number, SharedValue>();
+  /** The views that were interned. One that comes again, for another partition, is not read again. */
+  readonly #views = new WeakMap<Uint8Array, { readonly key: number; readonly id: number }>();
   #bytes = 0;
   #lastId = 0;
   #ticks = 0;
@@ -58,16 +60,18 @@ export class SharedValues {
     this.#lane = lane;
   }
 
-  /** Finds an equal value, or copies the bytes. */
+  /** Finds an equal value, or copies the bytes. The same view must always have the same bytes. */
   intern(bytes: Uint8Array): SharedValue {
-    const key = checksum(bytes, 0, bytes.length);
+    const seen = this.#views.get(bytes);
+    const key = seen?.key ?? checksum(bytes, 0, bytes.length);
     let value = this.#recent.get(key);
     if (value !== undefined) this.#forget(key, value);
-    if (value === undefined || !value.bytes.equals(bytes)) {
+    if (value === undefined || (value.id !== seen?.id && !value.bytes.equals(bytes))) {
       this.#lastId = (this.#lastId + 1) >>> 0;
       value = new SharedValue(Buffer.from(bytes), this.#lastId, this.#lane);
       this.#shrink(RECENT_BYTES_MAX - bytes.length);
     }
+    if (value.id !== seen?.id) this.#views.set(bytes, { key, id: value.id });
     value.usedAtTick = this.#ticks;
     this.#recent.set(key, value);
     this.#bytes += bytes.length;

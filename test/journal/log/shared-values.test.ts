@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
+import { SharedValues } from '../../../src/journal/log/shared-values.js';
 import type { PartitionLog } from '../../../src/journal/ports.js';
 import { forkStore } from '../../../src/journal/split/fork-store.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
@@ -197,4 +198,17 @@ test('shared values: a segment has one copy, and after a split a rewrite keeps o
   await world.rig.elapse(90_000);
   assert.equal(world.rig.journal.lanes[0].segmentsRewritten, segmentsRewritten);
   await world.rig.journal.close();
+});
+
+test('shared values: a view that comes for many partitions is compared once, and is copied again after it was forgotten', (t) => {
+  const values = new SharedValues({ commitsLost: 0 });
+  const first = values.intern(Buffer.alloc(VALUE_BYTES, 1));
+  const equals = t.mock.method(first.bytes, 'equals');
+  const view = Buffer.alloc(VALUE_BYTES, 1);
+  for (let partition = 0; partition < PARTITIONS; partition += 1) assert.equal(values.intern(view), first);
+  assert.equal(equals.mock.callCount(), 1);
+  for (let tick = 0; tick < 20; tick += 1) values.onTick();
+  const again = values.intern(view);
+  assert.notEqual(again, first);
+  assert.deepEqual(again.bytes, view);
 });

@@ -1,12 +1,15 @@
+import { lengthOf } from '../../../base/byte-pieces.js';
 import type { Random } from '../../../base/random.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { Extension, ShardCore } from '../shard-core.js';
 import type { WriteKind, WriteResult, Writer } from './ports.js';
-import { requestOf, type SentWrite, type WriteAnswer, type WriteRequest } from './requests.js';
+import { NO_VALUES, packValues, requestOf, type SentWrite, type WriteAnswer, type WriteRequest } from './requests.js';
 
 /** A request is closed at these limits, which bound the leader's work for it. */
 const REQUEST_BYTES_MAX = 2 ** 20;
 const REQUEST_WRITES_MAX = 512;
+/** Shared values have their own limit, so that a large one does not close the request for the other writes that have it. */
+const REQUEST_VALUE_BYTES_MAX = 4 * 2 ** 20;
 /** The bytes of postponed writes that one tick sends again, beside the first write. */
 const RETRY_BYTES_MAX = 2 ** 20;
 const ALWAYS = (): boolean => true;
@@ -16,6 +19,7 @@ interface Write<Body, Outcome> {
   readonly number: number;
   readonly body: Body;
   readonly bytes: number;
+  readonly values: readonly Uint8Array[];
   readonly done: (result: WriteResult<Outcome>) => void;
 }
 
@@ -63,7 +67,14 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
     return this.#lines.size === 0;
   }
 
-  add(group: GroupId, name: string, body: Body, bytes: number, done: (result: WriteResult<Outcome>) => void): void {
+  add(
+    group: GroupId,
+    name: string,
+    body: Body,
+    bytes: number,
+    done: (result: WriteResult<Outcome>) => void,
+    values: readonly Uint8Array[] = NO_VALUES,
+  ): void {
     if (this.isRefusing || !this.#core.peers.isAvailable(group)) {
       this.#report({ body, done }, 'failed');
       return;
@@ -76,7 +87,7 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
       line = { group, key, writes: new Set(), nextNumber: this.#added, inFlight: 0 };
       this.#lines.set(key, line);
     }
-    const write = { line, number: line.nextNumber, body, bytes, done };
+    const write = { line, number: line.nextNumber, body, bytes, values, done };
     line.nextNumber += 1;
     line.writes.add(write);
     if (!this.#stalled.has(line)) this.#enqueue(write);
@@ -87,14 +98,9 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
     const unsent = this.#unsent;
     this.#unsent = [];
     for (const writes of this.#core.peers.byLeader(unsent, ({ line }) => line.group)) {
-      let from = 0;
-      let bytes = 0;
-      for (let to = 1; to <= writes.length; to += 1) {
-        bytes += writes[to - 1].bytes;
-        if (to < writes.length && bytes + writes[to].bytes <= REQUEST_BYTES_MAX && to - from < REQUEST_WRITES_MAX) continue;
+      for (let from = 0, to = 0; from < writes.length; from = to) {
+        to = endOfRequest(writes, from);
         this.#ask(writes.slice(from, to));
-        from = to;
-        bytes = 0;
       }
     }
   }
@@ -111,7 +117,7 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
       if (bytes >= RETRY_BYTES_MAX) break;
       if (line.inFlight > 0) continue;
       const [oldest] = line.writes;
-      bytes += oldest.bytes;
+      bytes += oldest.bytes + lengthOf(oldest.values);
       this.#enqueue(oldest);
       // The line moves to the end, so that all lines get their turn.
       this.#stalled.delete(line);
@@ -138,9 +144,12 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
 
   #ask(writes: readonly Write<Body, Outcome>[]): void {
     const { peers } = this.#core;
-    const sent = writes.map(({ line, number, body }): SentWrite<Body> => {
+    let earlierValues: Map<Uint8Array, number> | null = null;
+    const sent = writes.map(({ line, number, body, values }): SentWrite<Body> => {
       const [oldest] = line.writes;
-      return [line.group, line.key, number, oldest.number, body];
+      if (values.length === 0) return [line.group, line.key, number, oldest.number, body];
+      earlierValues ??= new Map();
+      return [line.group, line.key, number, oldest.number, body, packValues(values, earlierValues)];
     });
     let ticket = 0;
     let isAnswered = false;
@@ -171,4 +180,24 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
     if (this.#kind.pooledBytesOf !== undefined) this.#core.buffers.release(this.#kind.pooledBytesOf(body));
     done(result);
   }
+}
+
+/** Returns the index after the last write that fits into the request which begins at `from`. The first write always fits. */
+function endOfRequest(writes: readonly Pick<Write<unknown, unknown>, 'bytes' | 'values'>[], from: number): number {
+  const end = Math.min(writes.length, from + REQUEST_WRITES_MAX);
+  let carried: Set<Uint8Array> | null = null;
+  let bytes = 0;
+  let valueBytes = 0;
+  for (let at = from; at < end; at += 1) {
+    const valueBytesBefore = valueBytes;
+    bytes += writes[at].bytes;
+    for (const value of writes[at].values) {
+      carried ??= new Set();
+      if (!carried.has(value)) valueBytes += value.length;
+      carried.add(value);
+    }
+    const exceedsValues = valueBytes > valueBytesBefore && valueBytes > REQUEST_VALUE_BYTES_MAX;
+    if (at > from && (bytes > REQUEST_BYTES_MAX || exceedsValues)) return at;
+  }
+  return end;
 }

@@ -17,6 +17,8 @@ export interface WriteKind<Body, Outcome> {
 /** One write on the leader of its log group. It must end with `finish` or `postpone`. */
 export interface ArrivedWrite<Outcome> {
   readonly log: GroupLog;
+  /** The `values` of `Writer.add`. They are valid during `apply`, and the writes of one request get the same view for the same value. */
+  readonly values: readonly Uint8Array[];
   /**
    * Records the write in the open entry, which must also get its effect.
    * @returns false if it must not take effect now. It is then postponed, and later calls do nothing.
@@ -45,8 +47,17 @@ export interface Writer<Body, Outcome> {
    * Adds a write, which must own its bytes. `done` may be called within this call.
    * @param line writes with the same log group and line take effect in their order.
    * @param bytes the approximate size of the body.
+   * @param values large values that other writes have too. A request carries each view once. They must not change before `done`, nor
+   * after it if the write has failed. They need the feature `shared-write-values`.
    */
-  add(group: GroupId, line: string, body: Body, bytes: number, done: (result: WriteResult<Outcome>) => void): void;
+  add(
+    group: GroupId,
+    line: string,
+    body: Body,
+    bytes: number,
+    done: (result: WriteResult<Outcome>) => void,
+    values?: readonly Uint8Array[],
+  ): void;
   /** Sends the added writes, with one request for each leader. The end of the turn does so too. */
   flush(): void;
 }

@@ -4,7 +4,7 @@ import type { Call } from '../peers/ports.js';
 import type { ShardCore } from '../shard-core.js';
 import { PacedQueue } from '../turn-budget.js';
 import type { ArrivedWrite, WriteKind } from './ports.js';
-import { requestOf, type SentWrite, type WriteAnswer } from './requests.js';
+import { NO_VALUES, requestOf, type SentWrite, unpackValues, type WriteAnswer } from './requests.js';
 import type { WriteRows } from './write-rows.js';
 
 /** A request whose writes have not all ended. */
@@ -21,12 +21,15 @@ export function serveWrites<Body, Outcome>(core: ShardCore, rows: ReadonlyMap<Gr
   const take = (writes: readonly SentWrite<Body>[], call: OpenRequest<Outcome>['call']): void => {
     if (!call.isOpen) return;
     const request: OpenRequest<Outcome> = { core, rows, call, answers: writes.map(() => 'postponed'), unanswered: writes.length };
-    for (const [index, [group, line, number, oldest, body]] of writes.entries()) {
+    const earlierValues: Uint8Array[] = [];
+    for (const [index, [group, line, number, oldest, body, sentValues]] of writes.entries()) {
+      // Later writes may refer to the values of one that is not applied.
+      const values = sentValues === undefined ? NO_VALUES : unpackValues(sentValues, earlierValues);
       // After a split, a repeated request can name log groups that have another leader.
       const log = call.logOf(group);
       if (log === undefined) answerWrite(request, index, 'postponed');
       else {
-        const write = new Arrival(request, index, log, line, number, oldest);
+        const write = new Arrival(request, index, log, line, number, oldest, values);
         if (write.isRepetition) write.repeatAnswer();
         else if (core.journal.state === 'writable') kind.apply(body, write);
         else if (core.journal.state === 'full' && kind.failsWhenFull === true) write.fail();
@@ -48,6 +51,7 @@ function answerWrite<Outcome>(request: OpenRequest<Outcome>, index: number, answ
 
 class Arrival<Outcome> implements ArrivedWrite<Outcome> {
   readonly log: GroupLog;
+  readonly values: readonly Uint8Array[];
   readonly #request: OpenRequest<Outcome>;
   readonly #index: number;
   readonly #line: string;
@@ -56,8 +60,17 @@ class Arrival<Outcome> implements ArrivedWrite<Outcome> {
   #answer: WriteAnswer<Outcome> = 'failed';
   #hasEnded = false;
 
-  constructor(request: OpenRequest<Outcome>, index: number, log: GroupLog, line: string, number: number, oldest: number) {
+  constructor(
+    request: OpenRequest<Outcome>,
+    index: number,
+    log: GroupLog,
+    line: string,
+    number: number,
+    oldest: number,
+    values: readonly Uint8Array[],
+  ) {
     this.log = log;
+    this.values = values;
     this.#request = request;
     this.#index = index;
     this.#line = line;

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../../base/buffer-pool.js';
 import type { Random } from '../../../base/random.js';
 import type { FrontRequests } from '../../../broker/core/peers/ports.js';
 import type { Queues } from '../../../broker/queues/ports.js';
@@ -14,6 +15,7 @@ export interface ModelParts {
   readonly peers: FrontRequests;
   readonly vhosts: Vhosts;
   readonly random: Random;
+  readonly buffers: BufferPool;
   /** The shard's counters. */
   readonly counts: Float64Array;
   /** The time of the current turn, in milliseconds since the epoch. */

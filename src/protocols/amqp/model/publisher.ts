@@ -66,6 +66,8 @@ export interface Pending {
   destinations: number;
   outcome: Outcome;
   refusedBy: string | null;
+  /** A pooled copy of a large body for several queues. All their batches refer to it. */
+  sharedBody: Uint8Array | null;
 }
 
 /** Consecutive messages of one channel that have the same queue as their only destination. */
@@ -84,7 +86,21 @@ interface Batch {
   readonly runs: Run[];
   messages: QueueMessage[];
   readonly pending: Pending[];
+  /** A shared body counts only for the first batch of a flush that has it, and only once that is sent. */
   bytes: number;
+}
+
+/** What one flush has sent so far. */
+interface Flush {
+  batches: number;
+  bytes: number;
+  readonly sharedBodies: Set<Uint8Array>;
+  /** The part of `bytes` that is in shared bodies. */
+  sharedBytes: number;
+}
+
+function beginFlush(): Flush {
+  return { batches: 0, bytes: 0, sharedBodies: new Set(), sharedBytes: 0 };
 }
 
 /** Collects the publishes of all clients of a shard, and sends one request for each leader and turn. */
@@ -116,6 +132,7 @@ export class Publisher {
       destinations,
       outcome: 'accepted',
       refusedBy: null,
+      sharedBody: null,
     };
     this.#pendingBytes += pending.bytes;
     window.change(pending.bytes, this.#pendingBytes > SHARD_BYTES_MAX);
@@ -154,9 +171,11 @@ export class Publisher {
 
   add(queue: QueueEntry, message: QueueMessage, pending: Pending): void {
     const batch = this.#batchFor(queue);
-    batch.messages.push(message);
+    if (this.#parts.queues.mayAddByReference(message)) pending.sharedBody ??= this.#parts.buffers.join([message.value]);
+    const { sharedBody } = pending;
+    batch.messages.push(sharedBody === null ? message : { ...message, value: sharedBody });
     batch.pending.push(pending);
-    batch.bytes += message.key.length + message.value.length + COPY_BYTES;
+    batch.bytes += message.key.length + (sharedBody === null ? message.value.length : 0) + COPY_BYTES;
   }
 
   /** One destination has answered. The receipts are sent with the next flush. */
@@ -167,6 +186,8 @@ export class Publisher {
     }
     pending.destinations -= 1;
     if (pending.destinations > 0) return;
+    // After a failure, a leader on this shard may still read the body.
+    if (pending.sharedBody !== null && pending.outcome === 'accepted') this.#parts.buffers.release(pending.sharedBody);
     this.#pendingBytes -= pending.bytes;
     this.report(pending.receipts, pending.sequence, pending.outcome, pending.refusedBy);
     pending.window.change(-pending.bytes, this.#pendingBytes > SHARD_BYTES_MAX);
@@ -212,15 +233,16 @@ export class Publisher {
   #sendOpen(): void {
     const batches = [...this.#open.values()];
     this.#open = new Map(); // V8 keeps the entries of a cleared map until the next full collection.
-    let sent = 0;
-    for (let bytes = 0; sent < batches.length && this.#backlog.size === 0 && this.#maySend(sent, bytes); sent += 1) {
-      bytes += batches[sent].bytes;
-      this.#send(batches[sent]);
+    const flush = beginFlush();
+    for (const batch of batches) {
+      if (this.#backlog.size > 0 || !this.#maySend(batch, flush)) break;
+      this.#send(batch, flush);
     }
-    if (sent === batches.length) return;
+    if (flush.batches === batches.length) return;
     const bodies = new Map<Uint8Array, Uint8Array>();
-    for (const batch of batches.slice(sent)) {
-      batch.messages = batch.messages.map((message) => {
+    for (const batch of batches.slice(flush.batches)) {
+      batch.messages = batch.messages.map((message, at) => {
+        if (batch.pending[at].sharedBody !== null) return message;
         const value = bodies.get(message.value) ?? Buffer.from(message.value);
         bodies.set(message.value, value);
         return { ...message, value };
@@ -230,16 +252,30 @@ export class Publisher {
     this.#resumeLater();
   }
 
-  #maySend(batches: number, bytes: number): boolean {
-    return batches < FLUSH_BATCHES_MAX && bytes < FLUSH_BYTES_MAX && this.#sentBytes < SHARD_BYTES_MAX;
+  /** Shared bodies hold back only the batches that bring another one. Otherwise a very large body would travel alone for each queue. */
+  #maySend(batch: Batch | null, { batches, bytes, sharedBodies, sharedBytes }: Flush): boolean {
+    const bringsBody = sharedBytes > 0 && batch?.pending.some(({ sharedBody }) => sharedBody !== null && !sharedBodies.has(sharedBody));
+    const exemptBytes = bringsBody ? 0 : sharedBytes;
+    return batches < FLUSH_BATCHES_MAX && bytes - exemptBytes < FLUSH_BYTES_MAX && this.#sentBytes - exemptBytes < SHARD_BYTES_MAX;
   }
 
-  #send(batch: Batch): void {
+  #send(batch: Batch, flush: Flush): void {
     const { queues } = this.#parts;
     const packed = batch.packed ?? queues.openBatch(batch.bytes);
-    for (const message of batch.messages) packed.add(message);
+    for (let at = 0; at < batch.messages.length; at += 1) {
+      if (batch.pending[at].sharedBody === null) packed.add(batch.messages[at]);
+      else packed.addByReference(batch.messages[at]);
+    }
     batch.messages = [];
     if (batch.runs.length > 0) this.#expectedBytes.set(batch.queue, Math.min(batch.bytes, EXPECTED_BYTES_MAX));
+    for (const body of packed.values) {
+      if (flush.sharedBodies.has(body)) continue;
+      flush.sharedBodies.add(body);
+      flush.sharedBytes += body.length;
+      batch.bytes += body.length;
+    }
+    flush.batches += 1;
+    flush.bytes += batch.bytes;
     this.#sentBytes += batch.bytes;
     queues.publishBatch(batch.queue.storage, packed, (outcomes) => this.#onOutcomes(batch, outcomes));
   }
@@ -271,19 +307,16 @@ export class Publisher {
     this.#isResuming = true;
     this.#parts.later(() => {
       this.#isResuming = false;
-      let sent = 0;
-      let bytes = 0;
+      const flush = beginFlush();
       for (const next of this.#backlog) {
-        if (!this.#maySend(sent, bytes)) break;
+        if (!this.#maySend(typeof next === 'function' ? null : next, flush)) break;
         this.#backlog.delete(next);
-        sent += 1;
         if (typeof next === 'function') {
           this.#parts.queues.flushBatches();
+          flush.batches += 1;
+          flush.sharedBodies.clear();
           next();
-        } else {
-          bytes += next.bytes;
-          this.#send(next);
-        }
+        } else this.#send(next, flush);
       }
       this.#resumeLater();
       this.#onAnswered();

@@ -60,6 +60,7 @@ export class AmqpParts implements WireParts {
       peers: context.peers,
       vhosts,
       random: context.random,
+      buffers: context.buffers,
       counts: context.counts,
       nowMs: () => context.nowMs,
       later: (work) => context.later(work),
