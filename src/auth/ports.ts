@@ -330,8 +330,6 @@ export interface RightsBook {
   preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights;
   /** Rights that are compiled until the returned function is called allow nothing in the tenant, except to superusers. */
   close(tenant: string): () => void;
-  /** Called after `version` was raised. Set once by the broker. */
-  onChanged: () => void;
 }
 
 export type PermissionRight = 'configure' | 'write' | 'read';

@@ -69,7 +69,7 @@ import { followDownLanes } from './topics/sessions/down-lanes.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './topics/sessions/entry-checks.js';
 import { serveExclusive } from './topics/sessions/exclusive.js';
 import { relocateFilters } from './topics/sessions/follow.js';
-import { isKeptFrom, onRightsChanged } from './topics/sessions/rights.js';
+import { isKeptFrom } from './topics/sessions/rights.js';
 import { onDeadline } from './topics/sessions/session-end.js';
 import { serveHomes } from './topics/sessions/take-over.js';
 import { fitWindows } from './topics/shared/member-windows.js';
@@ -137,7 +137,6 @@ export class BrokerEngine {
     broker.queues.host = new SessionQueueHost(context);
     broker.onRequestMessage = (from, message) => context.peers.onMessage(from, message);
     context.tenants.recount = (tenant, sign) => countTenant(context, tenant, sign);
-    parts.rights.onChanged = () => onRightsChanged(context);
     parts.bans.onAdded = coalesceRuns(context, () => endBanned(context));
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
     runLinks.onAppended = (_from, firstTicket, count, outcome) => context.publishes.remoteAppends.onAnswer(firstTicket, count, outcome);

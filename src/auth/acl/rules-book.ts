@@ -47,7 +47,6 @@ const SUPERUSER: Rights = {
  * allows to do with those is forbidden. A source that gave an empty list has given rules about topics: none that allows.
  */
 export class RulesBook implements RightsBook {
-  onChanged: () => void = () => {};
   #version = 1;
   #isDirty = false;
   readonly #tenants = new Map<string, RuleSet>();
@@ -131,7 +130,6 @@ export class RulesBook implements RightsBook {
   #raiseVersion(): void {
     this.#dependsOnStreams = false;
     this.#version += 1;
-    this.onChanged();
   }
 
   close(tenant: string): () => void {

@@ -14,6 +14,7 @@ import type { RunRows } from './messages/run-rows.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
 import type { ExactInterest, InterestScope } from './routes/interest-scope.js';
+import type { Subscription } from './routes/subscription.js';
 import type { SharedChoice, SharedPolicy, SharedQueueOwner } from './shared/ports.js';
 
 /**
@@ -37,7 +38,9 @@ export interface SharedGroup<S> {
 }
 
 /** Who wants the messages of a topic. It depends only on the filters that match. */
-export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'shared'>, DurableAudience {
+export interface Audience<S> extends Pick<Route<S>, 'shards' | 'shared'>, DurableAudience {
+  /** This shard has a matching subscription that is not shared. */
+  readonly hasReceivers: boolean;
   /** Most of the shards that want the topic have announced that its receivers lag (routes/lagging-receivers.ts). */
   readonly isLagging: boolean;
   /** They would be most if this shard were one of them. */
@@ -50,11 +53,9 @@ export interface Route<S> {
   readonly routing: string;
   readonly topic: string;
   readonly tenant: string;
-  /** On this shard. */
-  readonly receivers: readonly Receiver<S>[];
   /** Other shards with at least one matching subscription, ascending. */
   readonly shards: readonly ShardId[];
-  /** Each of them gets one copy of every message; their members are not in `receivers` and `shards`. */
+  /** Each of them gets one copy of every message; their members do not count for `shards`. */
   readonly shared: readonly SharedGroup<S>[];
   /** It is certain that nobody of this node has a matching subscription. */
   readonly isUnheard: boolean;
@@ -68,6 +69,11 @@ export interface Route<S> {
   readonly durable: readonly string[];
 }
 
+export interface RouteWithReceivers<S> extends Route<S> {
+  /** The subscribers on this shard, without the members of shared subscriptions. */
+  readonly receivers: readonly Receiver<S>[];
+}
+
 export interface Broker<S> {
   readonly shard: ShardId;
   /** See `PeerLinks`. */
@@ -76,11 +82,18 @@ export interface Broker<S> {
   readonly hashSeed: number;
   /** Reports that the audience of a filter has changed. `exists` is false when nothing refers to the filter any more. */
   onFilterChanged: (filter: string, exists: boolean) => void;
+  /** Reports a change among this shard's subscriptions to a filter, `$share/...` included. Most leave its audience as it is. */
+  onSubscribersChanged: (filter: string) => void;
   /** Reports that any audience may have changed. */
   onAllFiltersChanged: () => void;
   /** Reports that topics which fit a shape may have got their first subscriber. */
   onShapedAdded: () => void;
   audienceOf(routing: string): Audience<S>;
+  /** Lists the matching filters that have a subscriber on this shard, without shared subscriptions. */
+  subscribedFiltersOf(routing: string): string[];
+  /** Returns the ring of each filter that has a subscriber on this shard, by one of its subscriptions. */
+  ringsOf(filters: readonly string[]): Subscription<S>[];
+  subscriptionOf(subscriber: S, filter: string): Subscription<S> | undefined;
   /** From now on, new exact filters are told only to the lanes that need them. Audiences may then lack subscribers (routes/cluster). */
   useScope(scope: InterestScope): void;
   exactInterestOf(routing: string): ExactInterest;
@@ -103,7 +116,7 @@ export interface Broker<S> {
   /** Whether somebody on any shard subscribes to it now. */
   isHeard(routing: string): boolean;
   /** Works out the route of a routing name without using a plan. */
-  compileRoute(routing: string): Route<S>;
+  compileRoute(routing: string): RouteWithReceivers<S>;
   /** Whose turn it is in a group of this shard, for a message that another shard sent to it by its number. Null if the last member left meanwhile. */
   sharedMember(group: number, choice: SharedChoice<S>): Receiver<S> | null;
   /** Finds a shared subscription by this shard's number for it. */

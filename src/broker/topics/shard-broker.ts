@@ -4,7 +4,7 @@ import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, Subscr
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import { ShardFilters, type ShardFiltersParts } from './filters/shard-filters.js';
 import type { PeerMessage } from './peer-messages.js';
-import type { Audience, Broker, PeerLinks, Route } from './ports.js';
+import type { Audience, Broker, PeerLinks, RouteWithReceivers } from './ports.js';
 import { RetainedMessages } from './retained/retained-messages.js';
 import { Announcements } from './routes/announcements.js';
 import { FilterPlaces } from './routes/filter-places.js';
@@ -35,6 +35,7 @@ export class ShardBroker<S> implements Broker<S> {
   latestSubscribedMs = 0;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
   onFilterChanged: Broker<S>['onFilterChanged'] = () => {};
+  onSubscribersChanged: Broker<S>['onSubscribersChanged'] = () => {};
   onAllFiltersChanged: () => void = () => {};
   onShapedAdded: () => void = () => {};
   onLagEased: () => void = () => {};
@@ -140,8 +141,8 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   isLaggingAmong(routing: string, others: readonly ShardId[], countsThisShard = false): boolean {
-    const { shards, shared, receivers } = this.audienceOf(routing);
-    const voters = countVoters(this.shard, { shards: unionOf(shards, others), shared, receivers });
+    const { shards, shared, hasReceivers } = this.audienceOf(routing);
+    const voters = countVoters(this.shard, { shards: unionOf(shards, others), shared, hasReceivers });
     return (this.#lagging.shardsOf(routing).length + Number(countsThisShard)) * 2 > voters;
   }
 
@@ -177,28 +178,28 @@ export class ShardBroker<S> implements Broker<S> {
 
   isHeard(routing: string): boolean {
     return (
-      this.#subscriptions.receiversOf(routing).length > 0 ||
+      this.#subscriptions.matching(routing).length > 0 ||
       this.#interest.shardsOf(routing).length > 0 ||
       this.#groups.groupsOf(routing).length > 0
     );
   }
 
-  compileRoute(routing: string): Route<S> {
+  compileRoute(routing: string): RouteWithReceivers<S> {
     const log = this.#resolveLog(routing);
     const audience = this.audienceOf(routing);
     const durable = log === null ? NO_FILTERS : this.filters.indexed.among(audience.indexed, log.group);
-    return describeRoute(this.filters, routing, audience, log, durable);
+    return { ...describeRoute(this.filters, routing, audience, log, durable), receivers: this.#subscriptions.receiversOf(routing) };
   }
 
   audienceOf(routing: string): Audience<S> {
     const shared = this.#groups.groupsOf(routing);
-    const receivers = this.#subscriptions.receiversOf(routing);
+    const hasReceivers = this.#subscriptions.matching(routing).length > 0;
     const shards = unionOf(this.#outdated, this.#interest.shardsOf(routing));
     const lagging = this.#lagging.shardsOf(routing).length;
-    const voters = countVoters(this.shard, { shards, shared, receivers });
+    const voters = countVoters(this.shard, { shards, shared, hasReceivers });
     const { indexed, mayBeIndexed, shapes } = this.filters.audienceOf(routing);
     return {
-      receivers,
+      hasReceivers,
       shards,
       shared,
       isLagging: lagging * 2 > voters,
@@ -208,6 +209,18 @@ export class ShardBroker<S> implements Broker<S> {
       mayBeIndexed: this.#mayLackFilters || shared.length > 0 || mayBeIndexed,
       shapes,
     };
+  }
+
+  subscribedFiltersOf(routing: string): string[] {
+    return this.#subscriptions.matching(routing).map(({ filter }) => filter);
+  }
+
+  ringsOf(filters: readonly string[]): Subscription<S>[] {
+    return filters.map((filter) => this.#subscriptions.ringOf(filter)).filter((ring) => ring !== undefined);
+  }
+
+  subscriptionOf(subscriber: S, filter: string): Subscription<S> | undefined {
+    return this.#subscriptions.find(subscriber, filter);
   }
 
   /**
@@ -321,6 +334,7 @@ export class ShardBroker<S> implements Broker<S> {
     const isNew = known === undefined;
     // A shared subscription's peers count its members, so each new one is news to them.
     const isAnnounced = !isNew || (!shared && this.#subscriptions.hasFilter(filter));
+    const isFirst = !this.#isSubscribed(filter);
     const nowMs = this.#clock.nowMs();
     if (isNew) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
     if (known !== undefined) {
@@ -330,7 +344,7 @@ export class ShardBroker<S> implements Broker<S> {
       return;
     } else this.onSubscribed(filter, 1);
     if (!isAnnounced) this.#announcements.onFirstSubscription(filter);
-    this.#changed(filter);
+    this.#subscribersChanged(filter, isFirst);
 
     // §3.3.1.3: 0 always, 1 if the subscription is new, 2 never; §4.8.2: none for shared subscriptions.
     const wantsRetained = !shared && (options.retainHandling === 0 || (options.retainHandling === 1 && isNew));
@@ -341,10 +355,21 @@ export class ShardBroker<S> implements Broker<S> {
     const filter = subscription.filter;
     this.#subscriptions.remove(subscription);
     this.onSubscribed(filter, -1);
-    this.#changed(filter);
+    this.#subscribersChanged(filter, !this.#isSubscribed(filter));
     this.#announcements.onWithdrawn(filter);
     // Until the peers hear of it, they choose this shard for the messages of a shared subscription.
     if (this.#scope === null && isShared(filter)) this.#announcements.sendBatches();
+  }
+
+  /** Whether this shard has a subscriber of the filter, which may be that of a shared subscription. */
+  #isSubscribed(filter: string): boolean {
+    return isShared(filter) ? (this.#groups.get(filter)?.members.length ?? 0) > 0 : this.#subscriptions.hasFilter(filter);
+  }
+
+  /** Only the first and the last subscriber of a shard change the audience. */
+  #subscribersChanged(filter: string, isFirstOrLast: boolean): void {
+    this.onSubscribersChanged(filter);
+    if (isFirstOrLast) this.#changed(filter);
   }
 
   #changed(subscribed: string, isLinkLost = false): void {
@@ -403,8 +428,9 @@ export class ShardBroker<S> implements Broker<S> {
     const { filter, ticket, members, group, wantsRetained } = message;
     if (isShared(filter)) {
       assert(members > 0 && group > 0, 'an announced group has members and a number');
+      const isFirst = this.#groups.get(filter)?.peers.includes(from) !== true;
       this.#groups.setPeer(from, filter, members, group);
-      this.#changed(filter);
+      if (isFirst) this.#changed(filter);
     } else if (!wantsRetained) {
       // The look-up of retained messages is a second request, which may go to a lane that does not need the filter.
       if (this.#interest.add(from, filter)) this.#changed(filter);

@@ -183,25 +183,20 @@ test('rules: a client that calls itself $SYS gets no topics of the server by its
   assert.equal(meant.mayPublish('$r-c1', 0, false), true);
 });
 
-test('rules: a batch of changes raises the version once and is told once; no change, no word', () => {
+test('rules: a batch of changes raises the version once, and a batch without a change does not', () => {
   const book = new RulesBook();
-  let told = 0;
-  book.onChanged = () => {
-    told += 1;
-  };
   const before = book.version;
   book.put('default', 'a', rule('a'));
   book.put('acme', 'b', rule('b'));
   book.delete('default', 'a');
   book.commit();
   assert.equal(book.version, before + 1);
-  assert.equal(told, 1);
   book.delete('nobody', 'c');
   book.commit();
-  assert.equal(told, 1);
+  assert.equal(book.version, before + 1);
   book.clear();
   book.commit();
-  assert.equal(told, 2);
+  assert.equal(book.version, before + 2);
   assert.equal(book.compile(identity({ tenant: 'acme' })).isUnlimited, true);
 });
 

@@ -9,13 +9,13 @@ export interface Protocol {
   readonly name: string;
   /** A session of one of its clients that an earlier process, or another shard, has kept. It is off line. */
   makeSession(key: string): Session;
-  /** Delivers messages to a set of subscribers. It serves all topics of one plan, until their sessions or subscriptions change. */
+  /** Delivers messages to a set of subscribers. It serves any topics of their filters, until their sessions or subscriptions change. */
   fanOut(receivers: readonly Receiver<Session>[]): FanOut;
   /** The same for one of them alone, such as a member of a shared subscription. */
   fanOutToOne(receiver: Receiver<Session>): FanOut;
 }
 
-/** Receivers of one plan, ready to be sent to. */
+/** Receivers that are ready to be sent to. Several plans may share them. */
 export interface FanOut {
   /** The run in `context.run`, to all of them. */
   deliver(): void;

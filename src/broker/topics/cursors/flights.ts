@@ -113,8 +113,8 @@ function collect(
     const length = frameLength(frames, offset);
     const plan = context.plans.ofFrame(context.tenantOf(session.tenant), frames, offset);
     if (!ways.has(plan)) {
-      const receiver = plan.audience.receivers.find(({ subscriber }) => subscriber === session);
-      ways.set(plan, receiver === undefined ? null : wayOf(receiver));
+      const receiver = plan.receiverOf(session);
+      ways.set(plan, receiver === null ? null : wayOf(receiver));
     }
     const options = ways.get(plan);
     const run = loadedAtMs === undefined ? storeRun(frames, offset, length, 1, 5, context.nowMs) : describeRun(frames, 1, 5, loadedAtMs);

@@ -206,8 +206,8 @@ class PulledRuns {
     const plan = context.plans.ofFrame(context.tenantOf(session.tenant), this.#frames, offset);
     let way = this.#ways.get(plan);
     if (way === undefined) {
-      const receiver = plan.audience.receivers.find(({ subscriber }) => subscriber === session);
-      way = receiver === undefined ? null : wayOf(receiver);
+      const receiver = plan.receiverOf(session);
+      way = receiver === null ? null : wayOf(receiver);
       this.#ways.set(plan, way);
     }
     return way !== null && isFrameDenied(context, session, this.#frames, offset) ? DENIED : way;

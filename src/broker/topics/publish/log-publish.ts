@@ -152,7 +152,7 @@ function logStretch(
   run.publisher = connection.id;
   run.publisherHash = session.publisherHash;
   if (qos === 2) run.sessionUid = session.durable?.uid ?? 0;
-  const isForOwn = plan.own?.get(session);
+  const isForOwn = plan.getsOwn(session);
   if (isForOwn !== undefined) {
     run.own = session.durable?.uid ?? 0;
     run.isForOwn = isForOwn;

@@ -10,7 +10,8 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { takeFrame } from '../publish/spread.js';
 import { compileFanOuts } from '../routes/fan-outs.js';
-import type { Plan, SplitPlan } from '../routes/ports.js';
+import type { Plan } from '../routes/ports.js';
+import { isClean } from '../routes/receiver-list.js';
 import { isShared } from '../shared/shared-keys.js';
 
 /* Deliveries while a front catches up with a log group. Here, a session is clean if it has no position of its own in the logs. */
@@ -21,7 +22,7 @@ const MAY_BE_OWN = 'the broker cannot tell which of the messages that it recover
 /** Delivers the pushed run in `context.run` to persistent sessions. The others get it from the log, or not at all if it has no record. */
 export function deliverToPersistent(context: ShardContext, plan: Plan): void {
   const { run } = context;
-  const { persistent, cleanCount } = splitOf(context, plan);
+  const { persistent, cleanCount } = plan.split;
   if (run.logGroup < 0 && cleanCount > 0) context.counts[DROP.linkFull] += run.count;
   context.deliveries.add(persistent);
 }
@@ -42,16 +43,19 @@ export function deliverMissed(context: ShardContext, { group, sequence, tenant, 
   context.run.sequence = sequence;
   const plan = context.plans.ofFrame(context.tenantOf(tenant), frame, 0);
   const routing = routingName(tenant, topicOfFrame(frame, 0));
-  const { clean, latestSinceMs, hasNoLocal } = splitOf(context, plan);
+  const { clean, latestSinceMs, hasNoLocal } = plan.split;
   if (latestSinceMs <= publishedMs && !hasNoLocal) {
     for (const fanOut of clean) fanOut.deliver();
     return;
   }
   const nowMs = context.clock.nowMs();
-  const receivers = plan.audience.receivers.filter(isClean).flatMap(
-    // A subscription from the future was made before the clock was set back.
-    ({ subscriber }) => context.broker.receiverOf(subscriber, routing, ({ sinceMs }) => sinceMs <= publishedMs || sinceMs > nowMs) ?? [],
-  );
+  const receivers = plan.receivers
+    .flat()
+    .filter(isClean)
+    .flatMap(
+      // A subscription from the future was made before the clock was set back.
+      ({ subscriber }) => context.broker.receiverOf(subscriber, routing, ({ sinceMs }) => sinceMs <= publishedMs || sinceMs > nowMs) ?? [],
+    );
   const fanOuts = compileFanOuts(
     context,
     receivers.filter((receiver) => !mayBePublisher(receiver)),
@@ -79,32 +83,6 @@ export function* endReceiversOf(context: ShardContext, group: GroupId): Task<num
     session.connection.end(CAUSE.quotaExceeded, TOO_FAR_BEHIND);
   });
   return ended;
-}
-
-/** The plan is that of the run in `context.run`. */
-function splitOf(context: ShardContext, plan: Plan): SplitPlan {
-  if (plan.split !== null) return plan.split;
-  const clean = plan.audience.receivers.filter(isClean);
-  const persistent = plan.audience.receivers.filter((receiver) => !isClean(receiver));
-  const topic = context.run.topic;
-  let latestSinceMs = 0;
-  for (const { subscriber } of clean)
-    context.broker.receiverOf(subscriber, routingName(subscriber.tenant, topic), ({ sinceMs }) => {
-      latestSinceMs = Math.max(latestSinceMs, sinceMs);
-      return false;
-    });
-  plan.split = {
-    persistent: compileFanOuts(context, persistent),
-    clean: compileFanOuts(context, clean),
-    cleanCount: clean.length,
-    latestSinceMs,
-    hasNoLocal: clean.some(({ noLocal }) => noLocal),
-  };
-  return plan.split;
-}
-
-function isClean({ subscriber }: Receiver<Session>): boolean {
-  return subscriber.durable === null;
 }
 
 /** A record does not name a clean session that published it, so No Local can be honoured only for a client that has published nothing. */

@@ -9,15 +9,18 @@ import { isKeptFrom, rightsOf } from '../sessions/rights.js';
 const DECISIONS_BYTES_MAX = 16 * 1024 * 1024;
 const ENTRY_BYTES = 64;
 
+/** Whether the current access rules have to see each topic for the session. One that is offline is checked when its client returns. */
+export function needsGuard(context: ShardContext, session: Session): boolean {
+  if (session.slot < 0) return false;
+  rightsOf(context, session); // Brings `isGuarded` up to date.
+  return session.isGuarded;
+}
+
 /** Makes the fan-outs of some receivers. */
 export function compileFanOuts(context: ShardContext, receivers: readonly Receiver<Session>[]): FanOut[] {
   const open: Receiver<Session>[] = [];
   const guarded: Receiver<Session>[] = [];
-  for (const receiver of receivers) {
-    const session = receiver.subscriber;
-    if (session.slot >= 0) rightsOf(context, session); // Brings `isGuarded` up to date.
-    (session.slot >= 0 && session.isGuarded ? guarded : open).push(receiver);
-  }
+  for (const receiver of receivers) (needsGuard(context, receiver.subscriber) ? guarded : open).push(receiver);
   return guarded.length === 0 ? fanOutsOf(open) : [...fanOutsOf(open), new GuardedFanOut(context, guarded)];
 }
 
@@ -47,14 +50,20 @@ class GuardedFanOut implements FanOut {
   /** Topics that the same receivers may get share a decision. The key lists their positions. */
   readonly #byAllowed = new Map<string, Decision>();
   #bytes = 0;
+  /** The part of `#bytes` that `#byTopic` takes. */
+  #topicBytes = 0;
+  /** The version of the access rules that `#byTopic` follows. */
+  #rightsVersion: number;
 
   constructor(context: ShardContext, receivers: readonly Receiver<Session>[]) {
     this.#context = context;
     this.#receivers = receivers;
+    this.#rightsVersion = context.access.rights.version;
   }
 
   deliver(): void {
-    const { run, counts } = this.#context;
+    const { run, counts, access } = this.#context;
+    if (this.#rightsVersion !== access.rights.version) this.#forgetTopics();
     const topic = run.topic;
     const { fanOuts, denied } = this.#byTopic.get(topic) ?? this.#decide(topic);
     counts[DROP.receiverDenied] += denied * run.count;
@@ -67,6 +76,15 @@ class GuardedFanOut implements FanOut {
     this.#byTopic.clear();
     this.#context.plans.decisionBytes -= this.#bytes;
     this.#bytes = 0;
+    this.#topicBytes = 0;
+  }
+
+  #forgetTopics(): void {
+    this.#rightsVersion = this.#context.access.rights.version;
+    this.#byTopic.clear();
+    this.#context.plans.decisionBytes -= this.#topicBytes;
+    this.#bytes -= this.#topicBytes;
+    this.#topicBytes = 0;
   }
 
   #decide(topic: string): Decision {
@@ -81,6 +99,7 @@ class GuardedFanOut implements FanOut {
     this.#byAllowed.set(key, decision);
     this.#byTopic.set(topic, decision);
     this.#bytes += bytes;
+    this.#topicBytes += topic.length + ENTRY_BYTES;
     context.plans.decisionBytes += bytes;
     return decision;
   }

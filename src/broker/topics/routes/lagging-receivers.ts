@@ -1,7 +1,7 @@
 import { matchesFilter } from '../../../base/filter-match.js';
 import { routingName } from '../../../base/tenant-names.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
-import type { ShardId } from '../../core/model.js';
+import type { Receiver, ShardId } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
@@ -9,7 +9,7 @@ import { pause, resume } from '../flow/throttle.js';
 import type { Audience } from '../ports.js';
 import { isShared, partsOfShared } from '../shared/shared-keys.js';
 import { unionOf } from './interest.js';
-import type { ReceiverLag } from './ports.js';
+import type { Plan, ReceiverLag } from './ports.js';
 
 /** Further lagging sessions of one shard are not announced. */
 const SESSIONS_MAX = 256;
@@ -27,8 +27,8 @@ export class LaggingReceivers implements ReceiverLag {
   readonly #context: ShardContext;
   readonly #filters = new Map<Session, string>();
   readonly #held: TopicConnection[] = [];
-  /** The large audiences that have kept up in this tick. */
-  readonly #keepingUp = new Set<Audience<Session>>();
+  /** The plans with large audiences that have kept up in this tick. */
+  readonly #keepingUp = new Set<Plan>();
   #isChanged = false;
   #ticks = 0;
 
@@ -39,13 +39,13 @@ export class LaggingReceivers implements ReceiverLag {
   }
 
   isMajority(session: Session): boolean {
-    const audience = this.#audienceOf(session);
-    return audience.lagsWithThisShard && this.#lagsHere(audience) && this.#holdsWithUnlisted(session.tenant, true);
+    const plan = this.#planOf(session);
+    return plan.audience.lagsWithThisShard && this.#lagsHere(plan) && this.#holdsWithUnlisted(session.tenant, true);
   }
 
   announce(session: Session): boolean {
     if (this.#filters.has(session)) return true;
-    if (this.#filters.size >= SESSIONS_MAX || !this.#lagsHere(this.#audienceOf(session))) return false;
+    if (this.#filters.size >= SESSIONS_MAX || !this.#lagsHere(this.#planOf(session))) return false;
     const { broker, run } = this.#context;
     const routing = routingName(session.tenant, run.topic);
     const filters = broker.subscriptionsOf(session).map(({ filter }) => (isShared(filter) ? partsOfShared(filter).filter : filter));
@@ -74,22 +74,26 @@ export class LaggingReceivers implements ReceiverLag {
     return unlisted !== null && broker.isLaggingAmong(routingName(tenant, run.topic), unlisted[0], countsThisShard);
   }
 
-  #audienceOf({ tenant }: Session): Audience<Session> {
+  #planOf({ tenant }: Session): Plan {
     const { plans, tenants, run } = this.#context;
-    return plans.ofFrame(tenants.of(tenant), run.bytes, run.offset).audience;
+    return plans.ofFrame(tenants.of(tenant), run.bytes, run.offset);
   }
 
   /** Whether most of this shard's receivers lag, with the members of shared subscriptions. */
-  #lagsHere(audience: Audience<Session>): boolean {
-    if (this.#keepingUp.has(audience)) return false;
-    let count = audience.receivers.length;
-    let lagging = countLagging(audience.receivers);
-    for (const { members } of audience.shared) {
+  #lagsHere(plan: Plan): boolean {
+    if (this.#keepingUp.has(plan)) return false;
+    let count = 0;
+    let lagging = 0;
+    for (const receivers of plan.receivers) {
+      count += receivers.length;
+      lagging += countLagging(receivers);
+    }
+    for (const { members } of plan.audience.shared) {
       count += members.length;
       lagging += countLagging(members);
     }
     if (lagging * 2 > count) return true;
-    if (count > COUNTED_ALWAYS_MAX) this.#keepingUp.add(audience);
+    if (count > COUNTED_ALWAYS_MAX) this.#keepingUp.add(plan);
     return false;
   }
 
@@ -115,15 +119,18 @@ export class LaggingReceivers implements ReceiverLag {
 }
 
 /** A receiver that stands still does not count as lagging. */
-function countLagging(receivers: Audience<Session>['receivers']): number {
+function countLagging(receivers: readonly Receiver<Session>[]): number {
   let lagging = 0;
   for (const { subscriber } of receivers) if (subscriber.slot >= 0 && !subscriber.isReady && !subscriber.isStalled) lagging += 1;
   return lagging;
 }
 
 /** Each shard that has a receiver, or a member of a shared subscription, has one vote on whether a topic lags. */
-export function countVoters<S>(self: ShardId, { shards, shared, receivers }: Pick<Audience<S>, 'shards' | 'shared' | 'receivers'>): number {
+export function countVoters<S>(
+  self: ShardId,
+  { shards, shared, hasReceivers }: Pick<Audience<S>, 'shards' | 'shared' | 'hasReceivers'>,
+): number {
   let voters = shards;
   for (const { peers } of shared) voters = unionOf(voters, peers);
-  return voters.length + Number(receivers.length > 0 && !voters.includes(self));
+  return voters.length + Number(hasReceivers && !voters.includes(self));
 }

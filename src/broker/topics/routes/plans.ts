@@ -2,11 +2,12 @@ import { behindTopicOf, textOfRange, topicOffsetOf } from '../../../wire/frame/f
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { filterOfShape } from '../filters/filter-shapes.js';
-import { isShared, partsOfShared } from '../shared/shared-keys.js';
+import type { Audience } from '../ports.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { FilterSets } from './filter-sets.js';
 import { CompiledPlan } from './plan.js';
 import type { Plan, Plans } from './ports.js';
+import { ReceiverCache } from './receiver-cache.js';
 
 const DOLLAR = 0x24;
 export class ShardPlans implements Plans {
@@ -14,13 +15,17 @@ export class ShardPlans implements Plans {
   decisionBytes = 0;
   readonly #context: ShardContext;
   readonly #sets: FilterSets<CompiledPlan>;
+  readonly #receivers: ReceiverCache;
   readonly #dropped: CompiledPlan[] = [];
+  /** The plans of a fleet mostly have equal audiences, and then share one object. */
+  #lastAudience: Audience<Session> | null = null;
   /** The routing name of a topic that is not of the default tenant. */
   #routing: Uint8Array = new Uint8Array(256);
 
   constructor(context: ShardContext) {
     const { broker, transport } = context;
     this.#context = context;
+    this.#receivers = new ReceiverCache(context);
     this.#sets = new FilterSets(broker.hashSeed, transport.topicsMax, (plan) => {
       this.version += 1;
       this.#dropped.push(...(plan.variants?.values() ?? [plan]));
@@ -29,7 +34,8 @@ export class ShardPlans implements Plans {
       if (exists) this.version += 1; // A removed filter outdates only the plans that are dropped with it.
       this.#sets.change(filter, exists);
     };
-    broker.onAllFiltersChanged = () => this.clear();
+    broker.onSubscribersChanged = (filter) => this.#receivers.outdate(filter);
+    broker.onAllFiltersChanged = () => this.#sets.clear();
     broker.onShapedAdded = () => {
       this.version += 1;
     };
@@ -51,16 +57,17 @@ export class ShardPlans implements Plans {
   }
 
   onSessionChanged(session: Session): void {
-    for (const { filter } of this.#context.broker.subscriptionsOf(session))
-      this.#sets.change(isShared(filter) ? partsOfShared(filter).filter : filter, true);
+    for (const { filter } of this.#context.broker.subscriptionsOf(session)) this.#receivers.outdate(filter);
   }
 
   clear(): void {
     this.#sets.clear();
+    this.#receivers.clear();
   }
 
   releaseDropped(): void {
     for (let plan = this.#dropped.pop(); plan !== undefined; plan = this.#dropped.pop()) plan.release();
+    this.#receivers.releaseRetired();
   }
 
   #ofRouting(routing: Uint8Array, from: number, to: number): Plan {
@@ -92,6 +99,26 @@ export class ShardPlans implements Plans {
   }
 
   #compile(routing: Uint8Array, from: number, to: number): CompiledPlan {
-    return new CompiledPlan(this.#context, this.#context.broker.audienceOf(textOfRange(routing, from, to)));
+    const name = textOfRange(routing, from, to);
+    const audience = this.#context.broker.audienceOf(name);
+    if (this.#lastAudience === null || !isSameAudience(this.#lastAudience, audience)) this.#lastAudience = audience;
+    return new CompiledPlan(this.#receivers, name, this.#lastAudience);
   }
+}
+
+function isSameAudience(left: Audience<Session>, right: Audience<Session>): boolean {
+  return (
+    left.hasReceivers === right.hasReceivers &&
+    left.isLagging === right.isLagging &&
+    left.lagsWithThisShard === right.lagsWithThisShard &&
+    left.mayBeIndexed === right.mayBeIndexed &&
+    hasSameItems(left.shards, right.shards) &&
+    hasSameItems(left.shared, right.shared) &&
+    hasSameItems(left.indexed, right.indexed) &&
+    hasSameItems(left.shapes, right.shapes)
+  );
+}
+
+function hasSameItems<Item>(left: readonly Item[], right: readonly Item[]): boolean {
+  return left.length === right.length && left.every((item, at) => item === right[at]);
 }

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../../journal/ports.js';
-import type { LogTarget } from '../../core/model.js';
+import type { LogTarget, Receiver } from '../../core/model.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
@@ -12,21 +12,25 @@ import type { Tenant } from '../tenants/tenants.js';
 /** The routing plan of a message. All topics that match the same filters share one plan, so it holds no state of a single topic. */
 export interface Plan {
   readonly audience: Audience<Session>;
-  /** The receivers of this shard. */
+  /**
+   * The receivers of this shard, as the subscriptions and access rules are now. The array and its elements keep their identities until
+   * those change. An element may belong to several plans, and stays usable until the turn ends.
+   */
   readonly fanOuts: readonly FanOut[];
+  /** The same receivers, in lists that plans share. Each session is in one list. */
+  readonly receivers: readonly (readonly Receiver<Session>[])[];
   /** Each message goes to one member of each shared subscription. */
   readonly shared: readonly SharedMembers[];
   /** The queues of shared subscriptions that read the matching filters in the log groups of this shard. */
   readonly queues: readonly QueuedGroup[];
-  /**
-   * The subscribers of this shard with No Local; null if there are none. The value is true if the session gets its own publishes through
-   * another subscription.
-   */
-  readonly own: ReadonlyMap<Session, boolean> | null;
   /** Made when the shard first has to catch up on one of the topics (pushes/deliver-missed.ts). */
-  split: SplitPlan | null;
+  readonly split: SplitPlan;
   /** Whether any shard has a matching subscription at the moment. */
   readonly hasSubscribers: boolean;
+  /** Returns the merged options of a session's matching subscriptions, or null if it has none. */
+  receiverOf(session: Session): Receiver<Session> | null;
+  /** Whether a session with No Local gets its own publishes through another subscription, with QoS 1 or 2. Undefined without No Local. */
+  getsOwn(session: Session): boolean | undefined;
   /** The filters whose indexes in a log group get the records. There are none if another shard leads the group. */
   indexesIn(group: GroupId): readonly string[];
   /** See `Route.isUnheard`. */
@@ -61,10 +65,11 @@ export interface Plans {
   readonly version: number;
   ofTopic(tenant: Tenant, topic: Uint8Array, from: number, to: number): Plan;
   ofFrame(tenant: Tenant, bytes: Uint8Array, offset: number): Plan;
-  /** Drops the plans that contain a session, because it came or went, or its rights or the encoding of its packets changed. */
+  /** Outdates the fan-outs of a session's filters, because it came or went, or its rights or the encoding of its packets changed. */
   onSessionChanged(session: Session): void;
+  /** Drops all plans and fan-outs. */
   clear(): void;
-  /** A delivery can end a session, and so drop the plan that it is using. Dropped plans are therefore released at the start of a turn. */
+  /** A delivery can end a session, and so outdate the fan-out that it is using. Fan-outs are therefore released at the start of a turn. */
   releaseDropped(): void;
 }
 

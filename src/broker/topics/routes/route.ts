@@ -23,17 +23,16 @@ export function describeRoute<S>(
   log: LogTarget | null,
   durable: readonly string[],
 ): Route<S> {
-  const { receivers, shards, shared } = audience;
+  const { hasReceivers, shards, shared } = audience;
   const isIndexed = durable.length > 0 || audience.mayBeIndexed;
   return {
     routing,
     topic: plainName(routing),
     tenant: tenantOf(routing),
-    receivers,
     shards,
     shared,
     // A session on its way to another front has no subscriptions for a moment, but its filters stay indexed.
-    isUnheard: receivers.length + shards.length === 0 && !isIndexed,
+    isUnheard: !hasReceivers && shards.length === 0 && !isIndexed,
     log,
     isMoving: log !== null && versions.isMoving(routing, log),
     isIndexed,

@@ -96,12 +96,19 @@ export class Subscriptions<S> {
     for (const ring of this.#rings.values()) yield ring.filter;
   }
 
-  receiversOf(topic: string): readonly Receiver<S>[] {
+  /** Returns the ring of a filter by one of its subscriptions; not for `$share/...`. */
+  ringOf(filter: string): Subscription<S> | undefined {
+    return this.#rings.get(filter);
+  }
+
+  /** Returns the rings of the filters that match a topic. */
+  matching(topic: string): Subscription<S>[] {
     this.#rings.match(topic, this.#onMatch);
-    if (this.#matched.length === 0) return [];
-    const receivers = mergeReceivers(this.#matched);
-    this.#matched.length = 0;
-    return receivers;
+    return this.#matched.splice(0);
+  }
+
+  receiversOf(topic: string): readonly Receiver<S>[] {
+    return mergeReceivers(this.matching(topic));
   }
 
   /** Of one subscriber, by those of its subscriptions that are meant; shared ones are not asked for. */

@@ -148,8 +148,3 @@ export function dropForbidden(context: ShardContext, session: Session): void {
   });
   for (let i = 0; i < forbidden.length; i += 2) session.outbound?.finish(forbidden[i], 1, forbidden[i + 1]);
 }
-
-/** Rules changed: what was compiled with the old ones is made anew when it is needed next. */
-export function onRightsChanged(context: ShardContext): void {
-  context.plans.clear();
-}

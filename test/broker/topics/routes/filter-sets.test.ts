@@ -83,7 +83,9 @@ test('filter sets: under random changes on three shards, routing equals that of 
         }
         node.settle();
         for (const topic of topics) {
-          const { receivers, shards, shared } = find(sets, topic, () => broker.audienceOf(topic));
+          const { hasReceivers, shards, shared } = find(sets, topic, () => broker.audienceOf(topic));
+          const { receivers } = broker.compileRoute(topic);
+          assert.equal(hasReceivers, receivers.length > 0, topic);
           const found = [...receivers.map((one) => one.subscriber.name), ...shards, ...shared.map(({ key }) => key)];
           const expected = truth
             .filter(({ inner }) => matches(inner, topic))
