@@ -220,7 +220,9 @@ export class MqttStage {
     rows[5] = number;
     rows[6] = header;
     rows[7] = extra;
+    this.#context.publishes.staging.beginTurn();
     this.#engine.onRows(0, 1);
+    this.#context.gathering.flush();
   }
 
   #transport(topic: string, commands: CommandSink): Transport {

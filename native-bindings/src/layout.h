@@ -54,6 +54,7 @@ namespace robust {
   X(COUNTER_CLOSED_FOR_INPUT, 10)                                                                                     \
   X(COUNTER_CLOSED_FOR_OUTPUT, 11)                                                                                    \
   X(COUNTER_OUTPUT_MEMORY, 12)                                                                                        \
+  X(COUNTER_MESSAGE_WRITES, 13)                                                                                       \
   X(COUNTER_PAYLOAD_MEMORY, 15)                                                                                       \
   X(COUNTERS_COUNT, 16)                                                                                               \
   X(TRAFFIC_MESSAGES_IN, 0)                                                                                            \

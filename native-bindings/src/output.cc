@@ -33,6 +33,7 @@ void Output::flush(Connection& connection) {
   dropSegments(connection);
   if (connection.isOutputDead) return;
   traffic_.of(connection)[TRAFFIC_MESSAGES_OUT] += connection.queuedMessages;
+  counters_[COUNTER_MESSAGE_WRITES] += connection.queuedMessages > 0;
   connection.queuedMessages = 0;
   written_ = 0;
   bool isTurnUsedUp = payload_ != nullptr && payloadBytesWritten_ + payload_->length > OUTPUT_TURN_BYTES;

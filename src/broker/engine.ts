@@ -211,6 +211,7 @@ export class BrokerEngine {
   setUnavailable(why: string | null): void {
     this.context.unavailable = why;
     if (why === null) return;
+    this.context.gathering.flushAll();
     this.writes.abandon(eachConnection(this.context, (connection) => connection.end(CAUSE.unavailable, why)));
   }
 
@@ -332,6 +333,7 @@ export class BrokerEngine {
     context.publishes.receipts.open = null;
     context.publishes.staging.beginTurn();
     context.plans.releaseDropped();
+    context.gathering.beginTurn();
   }
 
   /** At the end of a turn, before what it appended goes to the journal. */
@@ -339,6 +341,7 @@ export class BrokerEngine {
     const { context } = this;
     const { broker } = context;
     const { doneLines } = context.shared;
+    context.gathering.endTurn();
     this.wantsTurn = true;
     for (let round = 0; this.wantsTurn && round < QUEUE_ROUNDS_MAX; round += 1) {
       doneLines.flush();
@@ -381,6 +384,7 @@ export class BrokerEngine {
   onReopened(logs: readonly GroupLog[], why: 'full' | 'failed'): void {
     const { context } = this;
     const { peers, outbox, leadership } = context;
+    context.gathering.flushAll();
     // Callbacks may write to any group, so none is called before all groups have their new roles.
     const callbacks = [...logs.map((log) => takeLostRuns(context, log, why)), ...logs.map((log) => outbox.endLead(log))];
     const repeatCalls = peers.endLeads(logs);
@@ -392,6 +396,7 @@ export class BrokerEngine {
   /** See `PeerLinks.onPeerReplaced`. @param hasKeptMemory the new link leads to the same leader of a lane as the one before. */
   onPeerReplaced(peer: ShardId, hasKeptMemory = false): void {
     const { context } = this;
+    context.gathering.flushAll(); // The sequences of a group in memory may begin anew.
     context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
     context.peers.onShardReplaced(peer, hasKeptMemory);
     context.publishes.remoteAppends.onShardReplaced(peer);
@@ -426,8 +431,10 @@ export class BrokerEngine {
     context.streamChanges.onTick();
     context.watches.onTick();
     releaseRuns(context);
+    context.flow.linkWaiters.onTick();
     context.publishes.waiting.releaseFinished();
     context.publishes.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
+    context.gathering.onTick();
     context.flow.throttle.releaseStalled();
     watchOverload(context);
     context.flow.largeDeliveries.onTick();

@@ -314,7 +314,7 @@ export interface Loan {
 /** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
 export type JournalView = Pick<
   Journal,
-  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable' | 'onSizeLimit'
+  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'laneKeyOf' | 'groupOf' | 'lend' | 'whenReadable' | 'onSizeLimit'
 >;
 
 export interface Journal {
@@ -327,6 +327,8 @@ export interface Journal {
   readonly allGroups: readonly GroupId[];
   /** Number of the shard that has the group. */
   ownerOf(group: GroupId): number;
+  /** Log groups with the same key are committed together. Those in memory have other keys than those on the disk. It is not negative. */
+  laneKeyOf(group: GroupId): number;
   /** Its records are gone, and its sequences begin anew, with the shard that has it. */
   isVolatile(group: GroupId): boolean;
   /** The id of a deleted stream is never used again. */

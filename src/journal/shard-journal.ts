@@ -210,6 +210,10 @@ export class ShardJournal implements Journal {
     return shardOf(group, this.shape, this.#options.shardCount);
   }
 
+  laneKeyOf(group: GroupId): number {
+    return 2 * laneOfGroup(group, this.shape) + Number(isMemoryGroup(group));
+  }
+
   isVolatile(group: GroupId): boolean {
     return isMemoryGroup(group);
   }

@@ -267,6 +267,8 @@ export const COUNTER = {
   closedForOutput: 11,
   /** Memory that waiting output takes. Receivers of the same bytes may share it. */
   outputMemory: 12,
+  /** How often the output of a turn had PUBLISH frames for a connection. */
+  messageWrites: 13,
   /** The part of `outputMemory` that is in large payloads. */
   payloadMemory: 15,
 } as const;

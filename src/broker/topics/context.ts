@@ -28,6 +28,8 @@ import { Watches } from './filters/watches.js';
 import type { Flow } from './flow/flow.js';
 import type { OverloadLimits } from './flow/overload.js';
 import type { Gate } from './gate/ports.js';
+import type { Gathering } from './gather/ports.js';
+import type { PauseRules } from './gather/write-pause.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
 import type { ShardLimits } from './limits.js';
@@ -86,6 +88,8 @@ export interface BrokerParts {
   readonly limits: ShardLimits;
   readonly quotas: NodeQuotas;
   readonly overload: OverloadLimits;
+  /** Only the simulator sets them, because its few clients would never cause a pause. */
+  readonly pauseRules?: PauseRules | undefined;
   /** Null: it is not measured how long deliveries take. */
   readonly slow: SlowSettings | null;
 }
@@ -116,7 +120,7 @@ export interface Coordinators {
 /** The parts of the context that need the context themselves. features.ts makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'homes' | 'holder' | 'led' | 'gate' | 'flow' | 'cursors' | 'publishes'
+  'plans' | 'deliveries' | 'gathering' | 'homes' | 'holder' | 'led' | 'gate' | 'flow' | 'cursors' | 'publishes'
 >;
 
 /**
@@ -181,6 +185,7 @@ export class ShardContext implements ShardCore {
   readonly streamChanges: StreamChanges;
   readonly routes: ClusterRoutes;
   readonly plans: Plans;
+  readonly gathering: Gathering;
   readonly deliveries: Deliveries;
   readonly flow: Flow;
   readonly shared: SharedFront;
@@ -264,6 +269,7 @@ export class ShardContext implements ShardCore {
     const features = openFeatures(this);
     this.gate = features.gate;
     this.plans = features.plans;
+    this.gathering = features.gathering;
     this.deliveries = features.deliveries;
     this.homes = features.homes;
     this.holder = features.holder;

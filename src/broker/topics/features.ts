@@ -1,4 +1,5 @@
 import type { GroupId } from '../../journal/ports.js';
+import { Receipts } from './clients/receipts.js';
 import type { BrokerParts, ContextFeatures, ShardContext } from './context.js';
 import { FrontCursors } from './cursors/front-cursors.js';
 import { BacklogSurvey } from './cursors/survey.js';
@@ -7,6 +8,8 @@ import { Overload } from './flow/overload.js';
 import { Patience } from './flow/patience.js';
 import { Throttle } from './flow/throttle.js';
 import { ShardGate } from './gate/shard-gate.js';
+import { ShardGathering } from './gather/gathering.js';
+import { PAUSE_RULES } from './gather/write-pause.js';
 import { SessionHomes } from './homes/session-homes.js';
 import { LargeDeliveries } from './large/large-deliveries.js';
 import { LargeLoads } from './large/large-loads.js';
@@ -26,14 +29,16 @@ import { GroupPartitions } from './streams/group-partitions.js';
 /** Makes the parts of the context that need the context themselves. The plans come first, because they must hear of every filter. */
 export function openFeatures(
   context: ShardContext,
-  parts: Pick<BrokerParts, 'overload' | 'retained'>,
+  parts: Pick<BrokerParts, 'overload' | 'retained' | 'pauseRules'>,
   leaderOf: (group: GroupId) => number,
 ): ContextFeatures {
   const { transport, outbox, peers, broker, limits } = context;
+  const receipts = new Receipts();
   return {
     plans: new ShardPlans(context),
     gate: new ShardGate(context),
     deliveries: new BatchedDeliveries(context),
+    gathering: new ShardGathering(context, receipts, parts.pauseRules ?? PAUSE_RULES),
     flow: {
       overload: new Overload(parts.overload, context.clock.monotonicMs()),
       throttle: new Throttle(context),
@@ -47,6 +52,7 @@ export function openFeatures(
     holder: new SessionHolder(context),
     cursors: new FrontCursors(context, new BacklogSurvey((key) => viewOfSleeping(context, key)?.session.durable ?? null)),
     publishes: new Publishes(transport, {
+      receipts,
       remoteAppends: new RemoteAppends(context, leaderOf),
       direct: new DirectLine(context),
       retainedBatches: new OutgoingBatches({ stream: parts.retained, outbox, peers, inFlight: broker.retained.inFlight, limits }),

@@ -218,6 +218,8 @@ export interface RunLinks {
   append(to: ShardId, rows: RunRows, at: number): boolean;
   /** Makes the runs so far visible to their shards now. Otherwise that happens at the end of the turn. */
   closeBatches?(): void;
+  /** The shards of this node whose rings are full, so that runs wait on this side until `onLinkRelieved`. Absent in a cluster. */
+  congested?(): readonly ShardId[];
   /** The answers to consecutive tickets leave as one range at the end of the turn, if their outcomes are equal. */
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
   /** False while a lane of a cluster has no leader that takes requests. What is sent to it then is certainly dropped. Absent: always true. */

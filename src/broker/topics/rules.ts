@@ -63,8 +63,8 @@ function countConnections(context: ShardContext): Task {
     if (connection.phase !== 'connected') return;
     countAgain(context, connection);
     const { session, meter } = connection;
-    if (session === null || session.isSpecial || meter?.limitsOutput !== true) return;
-    session.makeSpecial();
+    if (session === null || session.isMetered || meter?.limitsOutput !== true) return;
+    session.meter();
     context.plans.onSessionChanged(session);
   });
 }

@@ -4,7 +4,7 @@ import { sessionKey } from '../../base/tenant-names.js';
 import { silenceTicksOf } from '../../broker/topics/clients/keep-alive.js';
 import type { Protocol } from '../../broker/topics/clients/protocol.js';
 import type { Session, SessionTerms } from '../../broker/topics/clients/session.js';
-import { EXPIRY_NEVER } from '../../broker/topics/clients/session.js';
+import { ANY_PACKET_BYTES, EXPIRY_NEVER } from '../../broker/topics/clients/session.js';
 import type { Entrance } from '../../broker/topics/sessions/connect.js';
 import { type AfterConnack, autoSubscribe } from './auto-subscribe.js';
 import { tellConnected } from './client-events.js';
@@ -63,8 +63,8 @@ export class MqttEntrance implements Entrance {
     connection.receivedBefore = session.received?.count ?? 0;
     return {
       version: this.#packet.version === 5 ? 5 : 4,
-      // Output that is limited is counted message by message.
-      isSpecial: connection.packetBytesMax > 0 || connection.outboundAliases !== null || connection.meter?.limitsOutput === true,
+      packetBytesMax: Math.min(connection.packetBytesMax || ANY_PACKET_BYTES, ANY_PACKET_BYTES),
+      isMetered: connection.meter?.limitsOutput === true,
       expirySeconds: grantedExpiry(this.#context, this.#packet),
     };
   }

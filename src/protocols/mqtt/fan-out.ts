@@ -6,11 +6,8 @@ import type { Session } from '../../broker/topics/clients/session.js';
 import type { ListId } from '../../transport/ports.js';
 import type { MqttContext } from './context.js';
 import { deliverBatchToAll, deliverToAll, deliverToOne } from './deliver.js';
-import { type Group, groupOfOne } from './group.js';
+import { type Group, groupOfOne, LIST_FROM } from './group.js';
 import { MqttSession } from './session.js';
-
-/** From so many receivers on a list pays for itself. */
-const LIST_FROM = 4;
 
 /** Alone in its group. `own` has its own publishes, if it gets them otherwise than those of others. */
 export interface SpecialReceiver {
@@ -24,8 +21,8 @@ export interface SpecialReceiver {
     QoS 0 publish       --> all            every receiver, QoS 0, by list
     QoS 1 or 2 publish  --> zero           those granted QoS 0, by list
                         --> acknowledged   the others, one by one: each has its own packet ids
-    either              --> special        receivers whose packets are made one by one, who get a copy for each subscription identifier,
-                                           or who get their own publishes otherwise than those of others
+    either              --> special        receivers who get a copy for each subscription identifier, or who get their own publishes
+                                           otherwise than those of others
 */
 export class MqttFanOut implements FanOut {
   readonly all: readonly Group[];
@@ -43,7 +40,7 @@ export class MqttFanOut implements FanOut {
     const special: SpecialReceiver[] = [];
     for (const receiver of receivers) {
       const session = receiver.subscriber;
-      if ((session.isSpecial && session.slot >= 0) || receiver.own !== null || receiver.byIdentifier !== null || session.hasDowngraded) {
+      if (receiver.own !== null || receiver.byIdentifier !== null || session.hasDowngraded) {
         special.push({ group: groupOfOne(receiver), own: receiver.own === null ? null : groupOfOne(receiver.own) });
         continue;
       }
@@ -75,7 +72,7 @@ export class MqttFanOut implements FanOut {
   }
 
   #addList(group: Group): void {
-    if (group.sessions.length < LIST_FROM) return;
+    if (group.sessions.length < LIST_FROM || group.sessions[0].isMetered) return;
     const connections = Int32Array.from(group.sessions, (session) => session.slot);
     group.list = this.#context.takeList();
     this.#context.commands.listSet(group.list, connections, connections.length);
@@ -116,9 +113,12 @@ function isOfMqtt(receiver: Receiver<Session>): receiver is Receiver<MqttSession
 
 function join(groups: Map<string, Group>, receiver: Receiver<MqttSession>, qos: 0 | 1 | 2): void {
   const { subscriber, retainAsPublished, noLocal, identifiers } = receiver;
-  const { version } = subscriber;
-  const key = `${version} ${qos} ${retainAsPublished} ${noLocal} ${version === 4 ? '' : identifiers.join(',')}`;
+  const { version, isMetered, packetBytesMax } = subscriber;
+  const key = `${version} ${isMetered} ${qos} ${retainAsPublished} ${noLocal} ${version === 4 ? '' : identifiers.join(',')}`;
   const group = groups.get(key);
   if (group === undefined) groups.set(key, groupOfOne(receiver, qos));
-  else group.sessions.push(subscriber);
+  else {
+    group.sessions.push(subscriber);
+    group.packetBytesMax = Math.min(group.packetBytesMax, packetBytesMax);
+  }
 }

@@ -5,6 +5,7 @@ import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC, type KeptMessage } from '
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { frameLength } from '../../wire/frame/frame.js';
+import { packetBoundOf } from '../../wire/frame/packet-bound.js';
 import { FIRST_BYTE } from './constants.js';
 import type { MqttContext } from './context.js';
 import { sendFrames } from './send-frames.js';
@@ -16,7 +17,7 @@ export function sendHeldPublishes(context: MqttContext, session: MqttSession, pa
     const first = packetIds[at];
     const kept = session.outbound?.keptOf(first) ?? null;
     if (kept === null) continue;
-    if (session.isSpecial || kept.delivery.run.expiryOffset >= 0 || isOverdrawn(session)) {
+    if (isNearLimit(session, kept) || kept.delivery.run.expiryOffset >= 0 || isOverdrawn(session)) {
       sendOpened(context, session, first, kept);
       continue;
     }
@@ -25,12 +26,16 @@ export function sendHeldPublishes(context: MqttContext, session: MqttSession, pa
     let end = offset + frameLength(bytes, offset);
     for (; at + count < packetIds.length && packetIds[at + count] === first + count; count += 1) {
       const next = session.outbound?.keptOf(first + count);
-      if (next?.delivery !== delivery || next.offset !== end) break;
+      if (next?.delivery !== delivery || next.offset !== end || isNearLimit(session, next)) break;
       end += frameLength(bytes, end);
     }
     sendFrames(context, session, delivery, bytes, offset, end - offset, count, first, 0);
     context.counts[COUNT.messagesSent + delivery.qos] += count;
   }
+}
+
+function isNearLimit({ packetBytesMax }: MqttSession, { delivery: { run, identifiers }, offset }: KeptMessage): boolean {
+  return packetBoundOf(run.bytes, offset, frameLength(run.bytes, offset), identifiers, packetBytesMax) > packetBytesMax;
 }
 
 /** Whether more packet ids are open than the client's Receive Maximum allows (broker/topics/sessions/send-copies.ts). */

@@ -3,13 +3,15 @@ import { nextPacketIdAfter } from '../../broker/topics/sessions/outbound.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { frameLength, payloadBytesOf } from '../../wire/frame/frame.js';
 import { findLargeFrame } from '../../wire/frame/large-frames.js';
+import { packetBoundOf } from '../../wire/frame/packet-bound.js';
 import type { MqttContext } from './context.js';
 import type { MqttSession } from './session.js';
 import { shapeOf } from './shapes.js';
-import { sendSingly } from './special.js';
+import { sendSingly, wantsAlias } from './single-packet.js';
 
 /**
  * Sends `count` frames of a delivery, in `bytes` from `offset` on, with packet ids from `firstPacketId` on; 0 for QoS 0.
+ * Several frames must be well within the client's Maximum Packet Size (`packetBoundOf`).
  * @returns false if the one packet is larger than the client takes (MQTT-3.1.2-24).
  */
 export function sendFrames(
@@ -25,7 +27,9 @@ export function sendFrames(
 ): boolean {
   const { commands } = context;
   const shape = shapeOf(session.version, qos, retain, duplicate);
-  if (session.isSpecial || findLargeFrame(bytes, offset, length, count) >= 0) {
+  const { packetBytesMax } = session;
+  const isNearLimit = count === 1 && packetBoundOf(bytes, offset, length, identifiers, packetBytesMax) > packetBytesMax;
+  if (isNearLimit || (count === 1 && wantsAlias(session, bytes, offset, length)) || findLargeFrame(bytes, offset, length, count) >= 0) {
     const expirySeconds = run.expiryOffset < 0 ? 0 : secondsLeft(run, context.shard.nowMs);
     let packetId = firstPacketId;
     for (let at = offset; at < offset + length; at += frameLength(bytes, at)) {

@@ -109,6 +109,7 @@ export class Output {
     this.#counters[COUNTER.writes] += 1;
     this.#traffic.add(connection.id, TRAFFIC.messagesOut, connection.queuedMessages);
     this.#traffic.add(connection.id, TRAFFIC.bytesOut, bytes.length);
+    if (connection.queuedMessages > 0) this.#counters[COUNTER.messageWrites] += 1;
     connection.queuedMessages = 0;
     carrier.write(bytes);
   }

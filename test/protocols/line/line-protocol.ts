@@ -5,7 +5,7 @@ import type { BrokerEngine } from '../../../src/broker/engine.js';
 import { CAUSE, type Cause } from '../../../src/broker/topics/cause.js';
 import type { FanOut, Protocol } from '../../../src/broker/topics/clients/protocol.js';
 import type { Receipt } from '../../../src/broker/topics/clients/receipts.js';
-import { Session } from '../../../src/broker/topics/clients/session.js';
+import { ANY_PACKET_BYTES, Session } from '../../../src/broker/topics/clients/session.js';
 import { TopicConnection } from '../../../src/broker/topics/clients/topic-connection.js';
 import type { ShardContext } from '../../../src/broker/topics/context.js';
 import type { Delivery } from '../../../src/broker/topics/messages/stored-run.js';
@@ -246,7 +246,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
       origin: context.access.originOf(connection.id),
       discard: false,
       refuse: () => connection.end(CAUSE.notAuthorized),
-      attach: () => ({ version: 5, isSpecial: false, expirySeconds: EXPIRY_SECONDS }),
+      attach: () => ({ version: 5, packetBytesMax: ANY_PACKET_BYTES, isMetered: false, expirySeconds: EXPIRY_SECONDS }),
       *prepare() {},
       admit: () => connection.say('ok'),
       resend: ({ outbound }) => outbound?.forEach((id) => void connection.session?.resend(id)),

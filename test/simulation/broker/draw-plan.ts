@@ -195,7 +195,9 @@ class Planner {
     if (!this.#hasKafka || this.#chance(0.6)) {
       const manner = this.#pick<Manner>(['plain', 'plain', 'plain', 'plain', 'plain', 'retain', 'retain', 'delay', 'delay', 'clear']);
       const count = manner === 'clear' ? 1 : this.#pick([1, 1, 2, 4]);
-      return { kind: 'publish', client: this.#pick(this.#writers), topic: this.#pick(TOPICS), qos, count, manner };
+      const step = { kind: 'publish', client: this.#pick(this.#writers), topic: this.#pick(TOPICS), qos, count, manner } as const;
+      if (count < 4) return step;
+      return { ...step, otherTopics: [1, 3, 0].map((ahead) => TOPICS[(TOPICS.indexOf(step.topic) + ahead) % TOPICS.length]) };
     }
     const topic = this.#pick(ORDER_TOPICS);
     const partition = this.#random.below(ORDERS.partitions);

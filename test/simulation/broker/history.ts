@@ -138,6 +138,8 @@ export class History {
   splits = 0;
   /** Without a fault, a packet takes up to so long from a thread of one node to a thread of another; 0 for a broker by itself. */
   networkMsMax = 0;
+  /** The broker promises the order of a connection across topics: it is a single node without direct streams, and answers after flushes. */
+  keepsConnectionOrder = false;
   /** Warnings and errors in the broker's log. */
   readonly complaints: { readonly event: string; readonly text: string; readonly atMs: number }[] = [];
   /** Those that were sent, in that order. */

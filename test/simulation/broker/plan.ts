@@ -154,6 +154,8 @@ export type Action =
       readonly qos: Qos;
       readonly count: number;
       readonly manner: Manner;
+      /** The messages after the first go to these topics in turn. */
+      readonly otherTopics?: readonly string[];
     }
   | { readonly kind: 'read-retained' }
   /** `silent`: the old connection stays open until the broker ends it. `orderly`: with DISCONNECT. */

@@ -40,6 +40,7 @@ export class World implements Stage {
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
     if (plan.setup.nodes !== undefined) this.history.networkMsMax = NETWORK_MS_MAX;
+    else this.history.keepsConnectionOrder = plan.setup.tiering === undefined;
     this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;

@@ -55,6 +55,10 @@ export class Receipt {
   recordOffset = -1;
   /** One until the receipt is answered, and one for each of its runs that was acknowledged before its commit. */
   users = 0;
+  /** The stamp of its first run while it is among `Receipts.oldestUs`, and otherwise 0. Those receipts form a list by their stamps. */
+  orderUs = 0;
+  older: Receipt | null = null;
+  newer: Receipt | null = null;
   /** The next receipt in the line of the connection, or in the pool. */
   next: Receipt | null = null;
 }
@@ -70,6 +74,10 @@ export class UnacknowledgedRuns {
   groups = 0;
   passing = 0;
   passingBytes = 0;
+  /** For publish/connection-order.ts: the number of receipts with a stamp, and the log group and lane that all their runs have. */
+  ordered = 0;
+  group = 0;
+  lane = 0;
 
   push(receipt: Receipt): void {
     assert(receipt.next === null && receipt !== this.#last, 'a receipt stands in one line, once');
@@ -102,6 +110,33 @@ export class Receipts {
   /** The receipt that the next run may join. It is the newest one, is of this turn, and still waits. */
   open: Receipt | null = null;
   #free: Receipt | null = null;
+  #oldest: Receipt | null = null;
+  #newest: Receipt | null = null;
+
+  /** The lowest stamp of the runs that keep their connection's order and have no outcome yet. Infinite if there are none. */
+  get oldestUs(): number {
+    return this.#oldest === null ? Number.POSITIVE_INFINITY : this.#oldest.orderUs;
+  }
+
+  /** Stamps must rise from call to call. */
+  beginOrdered(receipt: Receipt, orderUs: number): void {
+    receipt.orderUs = orderUs;
+    receipt.older = this.#newest;
+    if (this.#newest === null) this.#oldest = receipt;
+    else this.#newest.newer = receipt;
+    this.#newest = receipt;
+  }
+
+  endOrdered(receipt: Receipt): void {
+    const { older, newer } = receipt;
+    if (older === null) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    receipt.orderUs = 0;
+    receipt.older = null;
+    receipt.newer = null;
+  }
 
   /** Returns a receipt that waits for one event. */
   take(): Receipt {

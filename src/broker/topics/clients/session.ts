@@ -28,6 +28,9 @@ import type { TopicConnection } from './topic-connection.js';
 /** MQTT 5 §3.1.2.11.2: the session never expires. */
 export const EXPIRY_NEVER = 0xffffffff;
 
+/** Longer than any packet, and still a small integer. */
+export const ANY_PACKET_BYTES: number = 2 ** 29;
+
 /** See sessions/overflow.ts. */
 export interface Overflow {
   /** The number of messages that wait in the log. */
@@ -52,7 +55,7 @@ export type SessionState = 'new' | 'offline' | 'connecting' | 'online' | 'ended'
 export type SessionOwner = Pick<Session, 'owner' | 'isOwnerStored' | 'isSuperuser' | 'sourceRoles'>;
 
 /** What a connection has been granted. */
-export type SessionTerms = Pick<Session, 'version' | 'isSpecial' | 'expirySeconds'>;
+export type SessionTerms = Pick<Session, 'version' | 'packetBytesMax' | 'isMetered' | 'expirySeconds'>;
 
 /** The state that one feature keeps for a session. */
 interface SessionPart {
@@ -98,8 +101,10 @@ export abstract class Session {
   isCongested = false;
   /** Its client took nothing for a whole tick, so publishers are not held back for its sake. */
   isStalled = false;
-  /** Its messages are encoded one by one. */
-  isSpecial = false;
+  /** The longest packet that its client takes. */
+  packetBytesMax: number = ANY_PACKET_BYTES;
+  /** Its output has a limited rate (flow/output.ts). */
+  isMetered = false;
   /** 5: its client takes properties of messages. 4: it does not. */
   version: 4 | 5 = 4;
   /** The number of acknowledgements that its client has ever sent. */
@@ -200,7 +205,8 @@ export abstract class Session {
   becomeConnecting(connection: TopicConnection, terms: SessionTerms, inflightMax: number, nowMs: number): void {
     this.connection = connection;
     this.version = terms.version;
-    this.isSpecial = terms.isSpecial;
+    this.packetBytesMax = terms.packetBytesMax;
+    this.isMetered = terms.isMetered;
     this.expirySeconds = terms.expirySeconds;
     this.claimedAtMs = Math.max(nowMs, this.claimedAtMs + 1);
     this.silentSinceMs = nowMs;
@@ -321,9 +327,9 @@ export abstract class Session {
     this.isGuarded = true;
   }
 
-  /** A limit on its output has been added, and only messages that are delivered one by one are metered. */
-  makeSpecial(): void {
-    this.isSpecial = true;
+  /** A limit on its output has been added. */
+  meter(): void {
+    this.isMetered = true;
   }
 
   onCongested(): void {

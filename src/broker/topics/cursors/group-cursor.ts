@@ -14,7 +14,8 @@ const NOTHING_TAKEN = new TakenSequences();
              `------- sequences, rising ------------------------'
 
   Everything below `next` was taken or does not concern the session. While it is live, records are pushed to it as they are committed; else
-  it pulls them. There is something ahead after a start, when the rows of an earlier process name it, and when messages were given back.
+  it pulls them. There is something ahead after a start, when the rows of an earlier process name it, when messages were given back, and
+  when a push has overtaken another for the sake of its connection's order.
   From `next` to `fetched` is what was read and waits for its turn among the groups.
 */
 export class GroupCursor {
@@ -132,6 +133,12 @@ export class GroupCursor {
   take(sequence: Sequence): void {
     this.takeAhead(sequence, false);
     this.passTo(sequence + 1);
+  }
+
+  /** Takes a pushed run. @param overtaken see `RunView.overtaken`. */
+  takePushed(sequence: Sequence, count: number, overtaken: Sequence): void {
+    for (let i = 0; i < count; i += 1) this.takeAhead(sequence + i, false);
+    this.passTo(Math.min(sequence + count, overtaken));
   }
 
   /** The session has it from earlier, and not all of those before it. */

@@ -12,6 +12,7 @@ const PULL_STEP = 64;
 export function pullAfterGaps(context: ShardContext): void {
   const pullAll = coalesceRuns(context, () => eachInSteps(context.sessions.values(), PULL_STEP, (session) => pullAgain(context, session)));
   const onGap = (groups: readonly GroupId[], hasNewLeader: boolean): void => {
+    context.gathering.flushAll(); // A run from before the gap may give a new subscription its first cursor.
     // A session applies the gap before it next uses its cursors, so it never takes a later push as the next record.
     const gap: PushGap = { groups, restarted: hasNewLeader ? groups.filter((group) => context.journal.isVolatile(group)) : [], next: null };
     context.cursors.addPushGap(gap);

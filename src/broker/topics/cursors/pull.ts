@@ -90,10 +90,10 @@ export function forgetPulls(context: ShardContext, durable: DurableSession): voi
 
 /** The logged run in `context.run` is not for this session, which published it itself: it is not pulled after a reconnect either. */
 export function passesOver(context: ShardContext, session: Session, durable: DurableSession): void {
-  const { logGroup, sequence, count } = context.run;
+  const { logGroup, sequence, count, overtaken } = context.run;
   const cursor = durable.cursors.get(logGroup);
   if (cursor === undefined || !durable.isLive) return;
-  cursor.passTo(sequence + count);
+  cursor.passTo(Math.min(sequence + count, overtaken));
   durable.noteProgress();
   context.cursors.lateProgress.add(session);
 }
@@ -104,18 +104,19 @@ export type Push = (typeof PUSH)[keyof typeof PUSH];
 
 /** Of the run in `context.run`. What is `merged` is to be handed to `keepArrival`. */
 export function takePush(context: ShardContext, session: Session, durable: DurableSession): Push {
-  const { logGroup, sequence, count } = context.run;
+  const { logGroup, sequence, count, overtaken } = context.run;
   let cursor = durable.cursors.get(logGroup);
   if (cursor === undefined) {
     if (session.slot < 0) return PUSH.left;
     // Its subscription is under way. What comes meanwhile is noted, or it would come again from the log.
-    cursor = durable.cursorAt(logGroup, sequence);
+    cursor = durable.cursorAt(logGroup, Math.min(sequence, overtaken));
     cursor.isLive = true;
   }
   if (!cursor.isLive) return PUSH.left;
   if (!durable.isLive) {
     if (sequence < cursor.fetched) return PUSH.left;
-    if (session.slot >= 0 && cursor.arrivals.length < ARRIVALS_MAX && !session.isFullForNow) return PUSH.merged;
+    const hasRoom = session.slot >= 0 && cursor.arrivals.length < ARRIVALS_MAX && !session.isFullForNow;
+    if (hasRoom && overtaken > sequence) return PUSH.merged;
     cursor.isLive = false;
     return PUSH.left;
   }
@@ -125,7 +126,7 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
     return PUSH.left;
   }
   if (sequence < cursor.next) return PUSH.left;
-  for (let i = 0; i < count; i += 1) cursor.take(sequence + i);
+  cursor.takePushed(sequence, count, overtaken);
   return PUSH.taken;
 }
 

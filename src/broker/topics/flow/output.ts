@@ -5,12 +5,24 @@ import { dropFor } from '../observe/drop-for.js';
 
 /* What goes to a client beyond its rate: see input.ts. */
 
+/** Counts messages against the client's rate if it allows all of them now. Otherwise it counts none. */
+export function takeRate({ nowMs }: ShardContext, session: Session, messages: number, bytes: number): boolean {
+  const meter = session.connection?.meter ?? null;
+  if (meter === null || !meter.limitsOutput || meter.takeOutput(messages, bytes, nowMs) === 0) return true;
+  meter.takeOutput(-messages, -bytes, nowMs);
+  return false;
+}
+
+/** Like `takeRate`, but counts nothing. */
+export function hasRate(context: ShardContext, session: Session, messages: number, bytes: number): boolean {
+  if (!takeRate(context, session, messages, bytes)) return false;
+  drained(context, session, -messages, -bytes);
+  return true;
+}
+
 /** Whether QoS 0 may go to the client now; if not it is dropped. */
 export function mayDeliver(context: ShardContext, session: Session, messages: number, bytes: number): boolean {
-  const meter = session.connection?.meter ?? null;
-  if (meter === null || !meter.limitsOutput) return true;
-  if (meter.takeOutput(messages, bytes, context.nowMs) === 0) return true;
-  meter.takeOutput(-messages, -bytes, context.nowMs);
+  if (takeRate(context, session, messages, bytes)) return true;
   dropFor(context, session, DROP.deliveryRateLimited, messages);
   return false;
 }

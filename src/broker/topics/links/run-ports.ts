@@ -16,5 +16,8 @@ export interface AppendLink {
 /** Holds publishers back while the link to a shard is congested. */
 export interface LinkThrottle {
   hold(connection: TopicConnection, shard: ShardId): void;
+  /** Calls back when the link moves again, but after two ticks at the latest: a shard that hangs must not stop all answers. */
+  whenRelieved(shard: ShardId, done: () => void): void;
   release(shard: ShardId): void;
+  onTick(): void;
 }

@@ -1,4 +1,5 @@
 import {
+  FLAG_FOLLOWS,
   longAt,
   PUSH_FRONT,
   PUSH_LOG_GROUP,
@@ -12,6 +13,7 @@ import {
   RUN_PUBLISHER,
   RUN_PUBLISHER_HASH,
   RUN_TENANT,
+  RUN_WORDS,
   RunRows,
   setLong,
   versionAt,
@@ -23,6 +25,13 @@ export class PushRows extends RunRows {
   /** Sets the publisher of a run that `load` has filled in. Only the holder of the rows knows how to find it. */
   loadPublisher: (at: number, run: RunView) => void = () => {};
 
+  /** By row: see `RunView.overtaken`. Null if no row overtakes another. */
+  overtaken: Float64Array | null = null;
+
+  overtakenAt(at: number): number {
+    return this.overtaken === null ? Number.POSITIVE_INFINITY : this.overtaken[at / RUN_WORDS];
+  }
+
   /** Fills a view with the run of a push row. */
   load(at: number, run: RunView): void {
     const { words } = this;
@@ -31,6 +40,8 @@ export class PushRows extends RunRows {
     run.sequence = longAt(words, at + PUSH_SEQUENCE);
     run.orderUs = longAt(words, at + RUN_ORDER);
     run.publisherHash = words[at + RUN_PUBLISHER_HASH];
+    run.follows = (words[at + RUN_FLAGS] & FLAG_FOLLOWS) !== 0;
+    run.overtaken = this.overtakenAt(at);
     this.loadPublisher(at, run);
   }
 
@@ -42,9 +53,9 @@ export class PushRows extends RunRows {
     words[at + RUN_OFFSET] = run.offset;
     words[at + RUN_LENGTH] = run.length;
     words[at + RUN_COUNT] = run.count;
-    words[at + RUN_FLAGS] = run.version;
+    words[at + RUN_FLAGS] = run.version | (run.follows ? FLAG_FOLLOWS : 0);
     words[at + RUN_TENANT] = tenant;
-    words[at + RUN_PUBLISHER] = run.publisher;
+    words[at + RUN_PUBLISHER] = run.publisher < 0 ? run.connection : run.publisher;
     words[at + RUN_PUBLISHER_HASH] = run.publisherHash;
     setLong(words, at + RUN_ORDER, run.orderUs);
     words[at + PUSH_FRONT] = run.publisherFront;

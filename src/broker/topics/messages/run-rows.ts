@@ -44,7 +44,9 @@ export const PUSH_SEQUENCE = 12;
 export const RUN_WORDS = 14;
 export const RUN_ROW_BYTES = 56;
 
-export const VERSION_MASK = 0x07;
+export const VERSION_MASK = 0x05;
+/** Earlier runs of the connection may be committed later than this one (gather/pushed-marks.ts). Only a single node sets it. */
+export const FLAG_FOLLOWS = 0x02;
 /** The run has QoS 2, and the log group recognises a repetition by the session and the packet identifier. */
 export const FLAG_ONCE = 0x08;
 /** The session has a matching subscription with No Local. With the second flag it still gets the run through another one. */

@@ -25,7 +25,7 @@ export class RunView {
   /** Who published, for No Local; NO_CONNECTION and null if nobody of this shard. */
   connection: ConnectionId = NO_CONNECTION;
   session: Session | null = null;
-  /** The shard of the publisher and its connection there, where that is another one. */
+  /** The shard of the publisher, and its connection there. On this shard the connection may be given by `connection` alone. */
   publisherFront: Front = OWN_FRONT;
   publisher: number = NO_PUBLISHER;
   /** Of the publisher's client identifier, where `session` does not say; 0: nobody asked for it. */
@@ -35,6 +35,12 @@ export class RunView {
   sequence = 0;
   /** When it came; 0: it is in no log. */
   orderUs = 0;
+  /** See FLAG_FOLLOWS. */
+  follows = false;
+  /** The sequence of an earlier run of its log group that is delivered after it, which no cursor may pass. Infinite if there is none. */
+  overtaken: number = Number.POSITIVE_INFINITY;
+  /** Its number among the runs that this shard has gathered; 0 if it has not waited. */
+  serial = 0;
   #topic: string | null = null;
   #stored: StoredRun | null = null;
   #frames: Uint8Array | null = null;
@@ -59,6 +65,9 @@ export class RunView {
     this.logGroup = NOT_LOGGED;
     this.sequence = 0;
     this.orderUs = 0;
+    this.follows = false;
+    this.overtaken = Number.POSITIVE_INFINITY;
+    this.serial = 0;
     this.#topic = null;
     this.#stored = null;
     this.#places = null;
@@ -83,6 +92,9 @@ export class RunView {
     this.logGroup = other.logGroup;
     this.sequence = other.sequence;
     this.orderUs = other.orderUs;
+    this.follows = other.follows;
+    this.overtaken = other.overtaken;
+    this.serial = other.serial;
     this.#topic = other.#topic;
     this.#stored = other.#stored;
     this.#places = other.#places;

@@ -23,7 +23,7 @@ export function publishServerMessage(context: ShardContext, tenant: string, topi
   const frame = frameOf(Buffer.from(topic), Buffer.from(textOf()));
   takeOwnFrame(context, owner, frame);
   const plan = context.plans.ofFrame(owner, frame, 0);
-  if (namesNoNode(topic) && isClusterFront(context.peers.self)) context.deliveries.add(plan.fanOuts);
+  if (namesNoNode(topic) && isClusterFront(context.peers.self)) context.gathering.add(owner, plan);
   else spread(context, null, owner, plan);
 }
 

@@ -28,7 +28,8 @@ export class BatchedDeliveries implements Deliveries {
   #loaded = 0;
   readonly #interrupted = new RunView();
   #fanOuts: readonly FanOut[] = NONE;
-  #isOpen = false;
+  isOpen = false;
+  isDelivering = false;
 
   constructor(context: ShardContext) {
     this.#context = context;
@@ -41,11 +42,11 @@ export class BatchedDeliveries implements Deliveries {
 
   /** Operators who time or follow deliveries need single runs. */
   open(): void {
-    this.#isOpen = this.#context.observers.slow === null && this.#context.observers.follows === null;
+    this.isOpen = this.#context.observers.slow === null && this.#context.observers.follows === null;
   }
 
   close(): void {
-    this.#isOpen = false;
+    this.isOpen = false;
     this.flush();
   }
 
@@ -56,8 +57,11 @@ export class BatchedDeliveries implements Deliveries {
     const isNext = fanOuts === this.#fanOuts && rows === this.rows && run.bytes === this.whole.bytes;
     if (!isNext || !this.#maybeJoin(run.offset, run.length, run.count, run.version)) {
       this.flush();
-      if (!this.#isOpen) {
+      if (!this.isOpen) {
+        const wasDelivering = this.isDelivering;
+        this.isDelivering = true;
         for (const fanOut of fanOuts) fanOut.deliver();
+        this.isDelivering = wasDelivering;
         return;
       }
       this.#begin(fanOuts, rows, 0);
@@ -80,16 +84,17 @@ export class BatchedDeliveries implements Deliveries {
     this.flush();
     this.#begin(fanOuts, rows, at);
     this.whole.set(rows.space, rows.bytes, offset, length, count, version);
-    if (!this.#isOpen) this.flush();
+    if (!this.isOpen) this.flush();
   }
 
   flush(): void {
     const fanOuts = this.#fanOuts;
     if (fanOuts === NONE) return;
     const { run } = this.#context;
-    const wasOpen = this.#isOpen;
+    const wasOpen = this.isOpen;
     // A delivery may cause another publish, which then leaves by itself.
-    this.#isOpen = false;
+    this.isOpen = false;
+    this.isDelivering = true;
     this.#fanOuts = NONE;
     this.#interrupted.assign(run);
     if (this.to - this.from === RUN_WORDS) {
@@ -97,7 +102,8 @@ export class BatchedDeliveries implements Deliveries {
       for (const fanOut of fanOuts) fanOut.deliver();
     } else for (const fanOut of fanOuts) this.#deliverTo(fanOut);
     run.assign(this.#interrupted);
-    this.#isOpen = wasOpen;
+    this.isDelivering = false;
+    this.isOpen = wasOpen;
   }
 
   viewOf(at: number): RunView {

@@ -2,6 +2,7 @@ import { assert } from '../../../base/assert.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { HISTOGRAM } from '../../../telemetry/metrics/histogram.js';
 import { PUBLISH_QOS_MASK } from '../../../wire/frame/constants.js';
+import type { ShardId } from '../../core/model.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
 import {
@@ -27,6 +28,7 @@ import {
   IS_ONCE,
   type PagePart,
   WAITS_FOR_COMMIT,
+  WAITS_FOR_LINK,
   WAITS_FOR_RETAINED,
   type WaitingPage,
 } from './waiting-runs.js';
@@ -43,6 +45,8 @@ export function onCommitted(context: ShardContext, commit: number): void {
   deliveries.close();
   // A publisher that has its acknowledgement may send a message that must not overtake these.
   context.runLinks.closeBatches?.();
+  const congested = context.runLinks.congested?.() ?? [];
+  if (congested.length > 0) for (const page of pages) awaitLinks(context, page, congested);
   for (const page of pages) endCommit(context, page, (part) => part.state === 'durable', APPENDED.durable);
   waiting.releaseFinished();
   const latencyMs = context.observers.commitTimes.take(commit);
@@ -83,7 +87,7 @@ function takeParts(
 
 /** Delivers the durable rows of a page. Consecutive rows with the same plan go to the other shards in one piece. */
 function deliverPage(context: ShardContext, page: WaitingPage): void {
-  const { deliveries } = context;
+  const { gathering, peers } = context;
   const { rows, parts, partOf, states } = page;
   const { words } = rows;
   const hasTaps = context.observers.live?.hasTaps === true;
@@ -109,7 +113,7 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
     }
     if (open === null) first = row;
     open = plan;
-    deliveries.addRow(plan.fanOuts, rows, at);
+    gathering.addRow(plan, rows, at, peers.self);
     if (plan.queues.length > 0 && hasQos(page, at))
       for (const queue of plan.queues) {
         queue.note(part.group, sequence, words[at + RUN_COUNT], words[at + RUN_PUBLISHER_HASH]);
@@ -117,6 +121,26 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
       }
   }
   if (open !== null) forwardRows(context, page, open, first, page.size);
+}
+
+/** Delays the answers to the durable rows that were pushed to one of these shards. Nothing else slows down the publishers of other fronts. */
+function awaitLinks(context: ShardContext, page: WaitingPage, congested: readonly ShardId[]): void {
+  const rowsOf = congested.map((): number[] => []);
+  for (let row = 0; row < page.size; row += 1) {
+    const { state, tenant } = page.parts[page.partOf[row]];
+    if (state !== 'durable' || tenant === null) continue;
+    const { shards } = planOf(context, page, row).audience;
+    const link = congested.findIndex((shard) => shards.includes(shard));
+    if (link < 0) continue;
+    page.states[row] |= WAITS_FOR_LINK;
+    rowsOf[link].push(row);
+  }
+  for (const [link, rows] of rowsOf.entries()) {
+    if (rows.length === 0) continue;
+    context.flow.linkWaiters.whenRelieved(congested[link], () => {
+      for (const row of rows) endWait(context, page, row, WAITS_FOR_LINK);
+    });
+  }
 }
 
 function hasQos({ rows }: WaitingPage, at: number): boolean {
@@ -162,7 +186,7 @@ function endCommit(context: ShardContext, page: WaitingPage, isMeant: (part: Pag
 /** Ends one wait of a row, and answers it if it waits for nothing else. @param wait 0 only answers a row that is early. */
 export function endWait(context: ShardContext, page: WaitingPage, row: number, wait: number): void {
   const state = page.states[row] & ~wait;
-  const waits = state & (WAITS_FOR_COMMIT | WAITS_FOR_RETAINED);
+  const waits = state & (WAITS_FOR_COMMIT | WAITS_FOR_RETAINED | WAITS_FOR_LINK);
   const isDue = (state & IS_ANSWERED) === 0 && (waits === 0 || (waits === WAITS_FOR_COMMIT && (state & IS_EARLY) !== 0));
   const receipt = page.receipts[row];
   page.states[row] = isDue ? state | IS_ANSWERED : state;

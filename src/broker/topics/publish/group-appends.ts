@@ -160,7 +160,8 @@ export class GroupAppends implements RunAppends {
     view.orderUs = run.orderUs;
     view.publisherHash = run.publisherHash;
     view.publisherFront = run.from;
-    if (receipt === null) view.publisher = run.publisher;
+    view.publisher = run.publisher;
+    view.follows = run.follows;
     loadLocalPublisher(view, receipt);
     spread(context, view.connection < 0 ? null : (receipt?.connection ?? null), tenant, plans.ofFrame(tenant, slab.bytes, offset));
     this.#finishKept(run, APPENDED.durable);

@@ -12,6 +12,7 @@ import { isFrameMoving } from '../routes/route.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated } from './answer-run.js';
 import type { Appended } from './appended.js';
+import { beginOrdered, followsOthers, keepsOrder } from './connection-order.js';
 import { holdRun, isHeld } from './held-runs.js';
 import type { LoggedRun } from './logged-run.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
@@ -166,11 +167,14 @@ function logStretch(
   const mustWait =
     isRepeated || isFrameMoving(context, tenant, bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection);
   const isReported = view.retain === 1 && reportsUnretained(context, connection.id, session);
+  const isOrdered = keepsOrder(context, target);
   noteGroup(connection, target);
+  run.follows = isOrdered && followsOthers(context, connection, target, isPassing);
   // A run that has to wait must not delay the acknowledgements of the runs before it.
   if (mustWait || isReported || !maybeJoinReceipt(context, connection, run, qos, isPassing, mayBeUnheard))
     beginReceipt(context, connection, run, qos, isPassing, mayBeUnheard);
   if (isReported && run.receipt !== null) run.receipt.reportsUnretained = true;
+  if (isOrdered && run.receipt?.orderUs === 0) beginOrdered(context, connection, run.receipt, run.orderUs);
   if (isPassing) beginPassing(context, connection, length);
   else if (qos > 0 && plan.audience.isLagging) context.flow.receiverLag.hold(connection);
   if (mustWait) holdRun(context, run, isRepeated ? 'repeated' : 'moving', appendRun);

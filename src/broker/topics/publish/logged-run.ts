@@ -8,6 +8,7 @@ import {
   APPEND_SESSION,
   APPEND_STREAM,
   APPEND_TICKET,
+  FLAG_FOLLOWS,
   FLAG_FOR_OWN,
   FLAG_NO_LOCAL,
   FLAG_ONCE,
@@ -48,6 +49,8 @@ export class LoggedRun {
   note: RunNote | null = null;
   /** The time of arrival on the publisher's shard, which orders the messages of different log groups. */
   orderUs = 0;
+  /** See FLAG_FOLLOWS. */
+  follows = false;
   /** The answer goes to the receipt if there is one, or else to the front with the ticket. With OWN_FRONT no answer is needed. */
   receipt: Receipt | null = null;
   from: Front = OWN_FRONT;
@@ -79,6 +82,7 @@ export class LoggedRun {
     this.sessionUid = 0;
     this.own = 0;
     this.isForOwn = false;
+    this.follows = false;
   }
 
   /** Takes the numbers of an append row. The caller sets the slab, tenant, target, note, receipt and front. */
@@ -97,6 +101,7 @@ export class LoggedRun {
     this.sessionUid = (flags & FLAG_ONCE) === 0 ? 0 : session;
     this.own = (flags & FLAG_NO_LOCAL) === 0 ? 0 : session;
     this.isForOwn = (flags & FLAG_FOR_OWN) !== 0;
+    this.follows = (flags & FLAG_FOLLOWS) !== 0;
   }
 
   /** Writes the append row of the run, without its note. */
@@ -106,7 +111,11 @@ export class LoggedRun {
     words[at + RUN_LENGTH] = this.length;
     words[at + RUN_COUNT] = this.count;
     words[at + RUN_FLAGS] =
-      this.version | (sessionUid === 0 ? 0 : FLAG_ONCE) | (own === 0 ? 0 : FLAG_NO_LOCAL) | (this.isForOwn ? FLAG_FOR_OWN : 0);
+      this.version |
+      (sessionUid === 0 ? 0 : FLAG_ONCE) |
+      (own === 0 ? 0 : FLAG_NO_LOCAL) |
+      (this.isForOwn ? FLAG_FOR_OWN : 0) |
+      (this.follows ? FLAG_FOLLOWS : 0);
     words[at + RUN_TENANT] = this.tenant.number;
     words[at + RUN_PUBLISHER] = this.publisher;
     words[at + RUN_PUBLISHER_HASH] = this.publisherHash;

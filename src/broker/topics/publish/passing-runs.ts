@@ -1,12 +1,14 @@
 import type { LogTarget } from '../../core/model.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
+import { isDirect } from '../direct/ports.js';
 import { pause, resume } from '../flow/throttle.js';
 
 /*
   QoS 0 that no stream stores is delivered at once, and would overtake the connection's messages that wait for their commit. So while the
   connection has unanswered runs in a log group, such a run passes through that group: it takes the way of an append, and is delivered
-  behind the group's waiting runs without getting a record.
+  behind the group's waiting runs without getting a record. On a single node it also passes while they are in other groups, to get its
+  place among them (connection-order.ts).
 */
 
 /**
@@ -16,8 +18,9 @@ import { pause, resume } from '../flow/throttle.js';
 const PASSING_BYTES_MAX = 256 * 1024;
 
 /** Whether a run that is delivered at once could overtake an earlier one of the connection. It may say so needlessly. */
-export function mayOvertake({ unacknowledged: line }: TopicConnection, { group }: LogTarget): boolean {
-  return line.length + line.passing > 0 && (line.groups & (1 << group)) !== 0;
+export function mayOvertake({ unacknowledged: line }: TopicConnection, target: LogTarget): boolean {
+  if (line.ordered > 0 && !isDirect(target)) return true;
+  return line.length + line.passing > 0 && (line.groups & (1 << target.group)) !== 0;
 }
 
 /** Notes a run of the connection that goes to a log group, before it joins the line. Shifts take the group's number modulo 32. */

@@ -1,6 +1,6 @@
 import type { Transport } from '../../../transport/ports.js';
 import type { LogTarget } from '../../core/model.js';
-import { Receipts } from '../clients/receipts.js';
+import type { Receipts } from '../clients/receipts.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { DirectAppends } from '../direct/ports.js';
 import type { Intake } from '../intake/ports.js';
@@ -11,13 +11,13 @@ import type { TopicFeed } from './ports.js';
 import { Staging } from './staging.js';
 import { WaitingRuns } from './waiting-runs.js';
 
-type Ways = Pick<Publishes, 'remoteAppends' | 'direct' | 'retainedBatches' | 'resolveRetained'>;
+type Ways = Pick<Publishes, 'receipts' | 'remoteAppends' | 'direct' | 'retainedBatches' | 'resolveRetained'>;
 
 /** The publishes of a shard between their arrival and their acknowledgement, and their ways to the logs. */
 export class Publishes {
   readonly staging: Staging;
   /** The acknowledgements that this shard owes. */
-  readonly receipts: Receipts = new Receipts();
+  readonly receipts: Receipts;
   /** The run that is being logged. */
   readonly loggedRun: LoggedRun = new LoggedRun();
   /** The runs that wait for this shard's commits. */
@@ -36,6 +36,7 @@ export class Publishes {
   constructor(transport: Transport, ways: Ways) {
     this.staging = new Staging(transport);
     this.waiting = new WaitingRuns(this.staging);
+    this.receipts = ways.receipts;
     this.remoteAppends = ways.remoteAppends;
     this.direct = ways.direct;
     this.retainedBatches = ways.retainedBatches;

@@ -9,6 +9,7 @@ import { mayRefuse } from '../cursors/received-ids.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { OWN_FRONT } from '../ports.js';
 import { APPENDED, type Appended, isStored } from './appended.js';
+import { endOrdered } from './connection-order.js';
 import type { LoggedRun } from './logged-run.js';
 import { endPassing } from './passing-runs.js';
 import { checkRetained } from './report-unretained.js';
@@ -74,6 +75,7 @@ export function settle(context: ShardContext, receipt: Receipt): void {
 function onSettled(context: ShardContext, receipt: Receipt): void {
   const { connection, session, ackQos, isPendingQos2 } = receipt;
   if (context.publishes.receipts.open === receipt) context.publishes.receipts.open = null;
+  if (connection !== null && receipt.orderUs !== 0) endOrdered(context, connection, receipt);
   if (connection === null || ackQos === 0) {
     receipt.onOutcome?.(receipt.outcome, receipt.recordOffset);
     drop(context, receipt);

@@ -38,7 +38,7 @@ export function spread(
 ): void {
   const { run, routes } = context;
   const { feed } = context.publishes;
-  context.deliveries.add(plan.fanOuts);
+  context.gathering.add(tenant, plan);
   if (context.observers.live !== null) tellTaps(context, tenant);
   if (run.logGroup === NOT_LOGGED) {
     const mayBeRelayed = feed !== null && !isFed && feed.wants(tenant.name, null);
@@ -107,7 +107,9 @@ function noteQueues({ run }: ShardContext, { queues }: Plan): void {
 function spreadShared(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, { shared }: Plan): void {
   const run = context.run;
   const choice = context.shared.memberChoice;
-  context.deliveries.flush(); // A member may also have an ordinary subscription, whose messages must not be overtaken.
+  // A member may also have an ordinary subscription, whose messages must not be overtaken.
+  context.deliveries.flush();
+  context.gathering.flush();
   choice.askForFrame(
     run.bytes,
     run.offset,

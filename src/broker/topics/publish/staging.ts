@@ -95,6 +95,13 @@ export class Staging {
   }
 
   #copyIn(bytes: Uint8Array, offset: number, length: number, isDirect: boolean): StagingSlab {
+    const slab = this.reserve(length, isDirect);
+    slab.bytes.set(bytes.subarray(offset, offset + length), this.offset);
+    return slab;
+  }
+
+  /** Like `take`, for frames that the caller writes itself. */
+  reserve(length: number, isDirect = false): StagingSlab {
     let slab = isDirect ? this.#currentForDirect : this.#current;
     if (slab === null || slab.filled + length > slab.bytes.length) {
       if (slab?.users === 0) this.#cooling.push(slab);
@@ -102,7 +109,6 @@ export class Staging {
       if (isDirect) this.#currentForDirect = slab;
       else this.#current = slab;
     }
-    slab.bytes.set(bytes.subarray(offset, offset + length), slab.filled);
     this.offset = slab.filled;
     slab.filled += length;
     slab.users += 1;

@@ -2,6 +2,7 @@ import type { CommitNumber, GroupId, GroupLog, OpenBatch } from '../../../journa
 import type { Receipt } from '../clients/receipts.js';
 import { PushRows } from '../messages/push-rows.js';
 import {
+  FLAG_FOLLOWS,
   PUSH_FRONT,
   PUSH_LOG_GROUP,
   PUSH_SEQUENCE,
@@ -18,7 +19,7 @@ import {
   setLong,
 } from '../messages/run-rows.js';
 import type { RunView } from '../messages/run-view.js';
-import { NO_GROUP, NOT_LOGGED, OWN_FRONT } from '../ports.js';
+import { NO_GROUP, NOT_LOGGED } from '../ports.js';
 import type { Plan } from '../routes/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { APPENDED } from './appended.js';
@@ -40,6 +41,8 @@ export const IS_ANSWERED = 0x08;
 export const IS_LATE = 0x10;
 /** The run has QoS 2 and a persistent session, so it is not refused while the disk may have it. */
 export const IS_ONCE = 0x20;
+/** The run is committed, and its push waits behind a full ring (links/link-waiters.ts). */
+export const WAITS_FOR_LINK = 0x40;
 
 /** The rows of a page that share a record batch, and so become durable or are lost together. */
 export interface PagePart {
@@ -76,7 +79,7 @@ export class WaitingPage {
   constructor() {
     this.rows.loadPublisher = (at, run) => {
       run.publisherFront = this.rows.words[at + PUSH_FRONT];
-      if (run.publisherFront !== OWN_FRONT) run.publisher = this.rows.words[at + RUN_PUBLISHER];
+      run.publisher = this.rows.words[at + RUN_PUBLISHER];
       loadLocalPublisher(run, this.receipts[at / RUN_WORDS]);
     };
   }
@@ -131,7 +134,7 @@ export class WaitingRuns {
     words[at + RUN_OFFSET] = run.offset;
     words[at + RUN_LENGTH] = run.length;
     words[at + RUN_COUNT] = run.count;
-    words[at + RUN_FLAGS] = run.version;
+    words[at + RUN_FLAGS] = run.version | (run.follows ? FLAG_FOLLOWS : 0);
     words[at + RUN_TENANT] = run.tenant.number;
     words[at + RUN_PUBLISHER] = run.publisher;
     words[at + RUN_PUBLISHER_HASH] = run.publisherHash;

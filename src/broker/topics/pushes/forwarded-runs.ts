@@ -38,7 +38,7 @@ export class ForwardedRuns {
 
   take(from: ShardId, { words, bytes, space }: RunRows, first: number, end: number): void {
     const context = this.#context;
-    const { deliveries, plans, tenants } = context;
+    const { deliveries, gathering, plans, tenants } = context;
     const rows = this.#rows;
     rows.words = words;
     rows.bytes = bytes;
@@ -55,8 +55,9 @@ export class ForwardedRuns {
       if (tenant?.number !== words[at + RUN_TENANT]) tenant = tenants.ofNumber(words[at + RUN_TENANT]);
       if (tenant === null) continue; // No client of that tenant was ever here.
       const plan = plans.ofFrame(tenant, bytes, offset);
-      if (this.#pushes.admit(tenant, rows, at)) deliveries.addRow(plan.fanOuts, rows, at);
+      if (this.#pushes.admit(tenant, rows, at)) gathering.addRow(plan, rows, at, from);
       else {
+        gathering.flushAll();
         rows.load(at, context.run);
         deliverToPersistent(context, plan);
       }
@@ -70,6 +71,7 @@ export class ForwardedRuns {
     const { run } = context;
     const { memberChoice: choice } = context.shared;
     context.deliveries.flush();
+    context.gathering.flush();
     this.#rows.load(at, run);
     choice.askForFrame(run.bytes, run.offset, topicHashOf(run.bytes, run.offset), run.publisherHash, run.qos);
     const member = context.broker.sharedMember(this.#rows.words[at + PUSH_SHARED_GROUP], choice);

@@ -178,6 +178,7 @@ export class LivePushes {
 
   #deliver(group: GroupId, position: PushPosition, { frames, records }: MissedPage): void {
     let offset = 0;
+    this.#context.gathering.flushAll();
     for (const [sequence, timeMs, tenant] of records) {
       const frame = frames.subarray(offset, offset + frameLength(frames, offset));
       offset += frame.length;

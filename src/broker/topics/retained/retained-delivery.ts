@@ -47,6 +47,8 @@ export class RetainedDelivery implements OpenRetained<Session> {
   #numberLast = 0;
   /** For each filter, the last live message before it was subscribed. */
   readonly #since = new Map<string, number>();
+  /** For each new filter, the last run that the shard had gathered before it. Null if there were none. */
+  #gatheredBefore: Map<string, number> | null = null;
   /** The runs of retained messages that may still be queued or in flight, oldest first. */
   readonly #runs = new Set<StoredRun>();
 
@@ -70,12 +72,17 @@ export class RetainedDelivery implements OpenRetained<Session> {
   }
 
   onSubscribe(filter: string): void {
+    const { gathering, broker } = this.#context;
     if (this.#numberLast > 0) this.#since.set(filter, this.#numberLast);
+    if (gathering.isEmpty || broker.subscriptionOf(this.#session, filter) !== undefined) return;
+    this.#gatheredBefore ??= new Map();
+    this.#gatheredBefore.set(filter, gathering.serialLast);
   }
 
   onUnsubscribe(filter: string): void {
     this.dropUnread(({ request }) => request.filter === filter);
     this.#since.delete(filter);
+    this.#gatheredBefore?.delete(filter);
     this.unfinished.delete(filter);
   }
 
@@ -104,6 +111,7 @@ export class RetainedDelivery implements OpenRetained<Session> {
     const direct = session.protocol.fanOut([receiver]);
     const queued = new FanOutByQueue(this.#context, [receiver]);
     const deliver = (): void => {
+      if (this.#isBeforeSubscription(run)) return;
       const isQos0 = Math.min(run.qos, receiver.qos) === 0;
       const isMissed = (receiver.noLocal && run.session === session) || (isQos0 && (session.slot < 0 || session.isCongested));
       if (this.isReading && (run.retain === 1 || !isMissed)) this.#note(routingName(session.tenant, run.topic));
@@ -111,6 +119,14 @@ export class RetainedDelivery implements OpenRetained<Session> {
       else direct.deliver();
     };
     return { deliver, release: () => direct.release() };
+  }
+
+  /** Whether the run was waiting on this shard before all the subscriptions that match it were made. */
+  #isBeforeSubscription(run: RunView): boolean {
+    const before = this.#gatheredBefore;
+    if (before === null || run.serial === 0) return false;
+    const routing = routingName(this.#session.tenant, run.topic);
+    return this.#context.broker.receiverOf(this.#session, routing, ({ filter }) => run.serial > (before.get(filter) ?? 0)) === null;
   }
 
   #note(topic: string): void {

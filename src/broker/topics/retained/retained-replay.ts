@@ -48,11 +48,24 @@ export function subscribeInOrder(
       }
       delivery.unfinished.add(filter);
     }
-    done(results, () => {
-      delivery.subscribing -= 1;
-      goOnWithRetained(context, session);
-    });
+    // The session must stay apart from other receivers until the runs that are older than its subscriptions have left.
+    const end = (): void =>
+      context.gathering.afterGathered(() => {
+        delivery.subscribing -= 1;
+        goOnWithRetained(context, session);
+      });
+    afterOlder(
+      context,
+      results.some(({ retained }) => retained.length > 0),
+      () => done(results, end),
+    );
   });
+}
+
+/** A retained message must not overtake the older live messages of its topic, which this shard may still be gathering. */
+function afterOlder({ gathering }: ShardContext, hasRetained: boolean, done: () => void): void {
+  if (hasRetained) gathering.afterGathered(done);
+  else done();
 }
 
 /** A session from an earlier process reads the retained messages of these subscriptions again when its client is back. */
@@ -139,7 +152,7 @@ function askNext(context: ShardContext, session: Session, delivery: RetainedDeli
   if (replay === undefined || session.hasEnded || session.slot < 0 || session.isCongested) return; // When it is back, or relieved, it goes on.
   delivery.isAsking = true;
   const at = replay.places.findIndex(isReadable);
-  readRetainedPage(context, replay.request.filter, replay.places[at], ({ messages, next }) => {
+  const onPage = (messages: readonly StoredMessage[], next: RetainedPlace | null): void => {
     delivery.isAsking = false;
     // It was unsubscribed; or the session is on another shard, which asks for the same page: its place was kept until now.
     if (session.hasEnded) return;
@@ -152,7 +165,10 @@ function askNext(context: ShardContext, session: Session, delivery: RetainedDeli
     if (replay.places.length === 0) delivery.dropUnread((other) => other === replay);
     enqueueRetained(context, session, replay.request, messages);
     session.drain();
-  });
+  };
+  readRetainedPage(context, replay.request.filter, replay.places[at], ({ messages, next }) =>
+    afterOlder(context, messages.length > 0, () => onPage(messages, next)),
+  );
 }
 
 /** Plain ones of one QoS go as one run: a page is one copy and one block, not hundreds. */

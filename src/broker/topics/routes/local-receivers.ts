@@ -40,9 +40,10 @@ export interface ReceiverHost {
 
 /** The sessions of this shard that have any of some filters, each once. */
 export abstract class LocalReceivers {
-  /** The version of the access rules for which `fanOuts` and `hasNoLocal` are valid. */
+  /** The version of the access rules for which `fanOuts`, `count` and `hasNoLocal` are valid. */
   rightsVersion: number = UNCHECKED;
   fanOuts: readonly FanOut[] = NONE;
+  count = 0;
   /** Whether a subscription with No Local affects some receiver. */
   hasNoLocal = false;
   /** The plans and joins that refer to this object. */
@@ -62,9 +63,11 @@ export abstract class LocalReceivers {
     if (this.fanOuts === NONE) {
       const lists = this.fill(context);
       let fanOuts: readonly FanOut[] = NONE;
+      this.count = 0;
       this.hasNoLocal = false;
       for (const list of lists) {
         fanOuts = fanOuts === NONE ? list.fanOuts(context) : fanOuts.concat(list.fanOuts(context));
+        this.count += list.receivers.length;
         this.hasNoLocal ||= list.hasNoLocal;
       }
       this.fanOuts = fanOuts;

@@ -49,6 +49,10 @@ export class CompiledPlan implements Plan {
     return this.#current()?.fanOuts ?? NONE;
   }
 
+  get receiverCount(): number {
+    return this.#current()?.count ?? 0;
+  }
+
   get receivers(): readonly (readonly Receiver<Session>[])[] {
     return this.#current()?.lists.map(({ receivers }) => receivers) ?? NONE;
   }

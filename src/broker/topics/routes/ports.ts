@@ -17,6 +17,7 @@ export interface Plan {
    * those change. An element may belong to several plans, and stays usable until the turn ends.
    */
   readonly fanOuts: readonly FanOut[];
+  readonly receiverCount: number;
   /** The same receivers, in lists that plans share. Each session is in one list. */
   readonly receivers: readonly (readonly Receiver<Session>[])[];
   /** Each message goes to one member of each shared subscription. */
@@ -94,6 +95,9 @@ export interface RunBatchView {
  * whatever their topics and publishers are. The order of the runs does not change, and no method changes `context.run`.
  */
 export interface Deliveries extends RunBatchView {
+  readonly isOpen: boolean;
+  /** The caller is within a delivery, such as a will whose connection that delivery has ended. */
+  readonly isDelivering: boolean;
   /** The caller must `close` before it takes a new subscription, and before the frames go. */
   open(): void;
   /** Takes the run in `context.run`. Each receiver's share is independent: a slow one costs its own budget. */

@@ -148,12 +148,10 @@ export function keepBatch(
     const delivery = deliveries[(at - from) / RUN_WORDS];
     const cursor = durable?.cursors.get(logGroup);
     let position = delivery.run.count === whole.count ? words[at + RUN_OFFSET] - whole.offset : 0;
+    cursor?.takePushed(sequence, count, batch.rows.overtakenAt(at));
     for (let i = 0; i < count; i += 1) {
       outbound.keep(packetId, delivery, position);
-      if (cursor !== undefined) {
-        cursor.take(sequence + i);
-        outbound.place(packetId, logGroup, sequence + i);
-      }
+      if (cursor !== undefined) outbound.place(packetId, logGroup, sequence + i);
       position += frameLength(delivery.run.bytes, position);
       packetId = nextPacketIdAfter(packetId);
     }

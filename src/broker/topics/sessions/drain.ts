@@ -2,12 +2,13 @@ import { assert } from '../../../base/assert.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { frameLength, framesLength } from '../../../wire/frame/frame.js';
-import type { Session } from '../clients/session.js';
+import { packetBoundOf } from '../../../wire/frame/packet-bound.js';
+import { ANY_PACKET_BYTES, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { dropDowngraded } from '../cursors/downgraded.js';
 import { pull } from '../cursors/pull.js';
 import { holdPublishes } from '../cursors/turn.js';
-import { drained, mayDrain } from '../flow/output.js';
+import { drained, hasRate, mayDrain } from '../flow/output.js';
 import type { MessageQueue, QueueEntry } from '../messages/message-queue.js';
 import { agedFrame } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
@@ -73,9 +74,10 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
   if (copies !== undefined) return sendCopies(context, session, queue, entry, copies, bytesMax);
   const outbound = qos > 0 ? session.openOutbound(context.limits) : null;
   const fitting = Math.ceil((bytesMax * run.count) / run.bytes.length);
-  const wanted = Math.min(entry.remaining, fitting, session.isSpecial ? 1 : BLOCK_FRAMES_MAX);
-  const count = outbound === null ? wanted : outbound.room(wanted);
-  if (count === 0) return -1;
+  const wanted = Math.min(entry.remaining, fitting, BLOCK_FRAMES_MAX);
+  const room = outbound === null ? wanted : outbound.room(wanted);
+  if (room === 0) return -1;
+  const count = countWithinLimits(context, session, entry, room);
   const length = count === 1 ? frameLength(run.bytes, entry.offset) : framesLength(run.bytes, entry.offset, count);
   if (!context.flow.largeDeliveries.hasRoom(session, run.bytes, entry.offset, length, count, run.version)) {
     context.flow.largeDeliveries.awaitRoom(session);
@@ -106,6 +108,21 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
   }
   queue.take(count, length);
   return length;
+}
+
+/** How many of the next `count` messages leave as one block. A message that is near a limit of the client is decided by itself. */
+function countWithinLimits(context: ShardContext, session: Session, { delivery, offset }: QueueEntry, count: number): number {
+  const { isMetered, packetBytesMax } = session;
+  const { run, identifiers } = delivery;
+  if (count === 1 || (!isMetered && packetBytesMax === ANY_PACKET_BYTES)) return count;
+  let fitting = 0;
+  let end = offset;
+  for (; fitting < count; fitting += 1) {
+    const length = frameLength(run.bytes, end);
+    if (packetBoundOf(run.bytes, end, length, identifiers, packetBytesMax) > packetBytesMax) break;
+    end += length;
+  }
+  return fitting > 0 && hasRate(context, session, fitting, end - offset) ? fitting : 1;
 }
 
 /** The next `count` messages of an entry need not be sent, or nobody will say that they came. */

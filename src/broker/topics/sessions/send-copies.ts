@@ -64,7 +64,7 @@ export function sendCopies(
     else if (log !== null) session.settle(log.group, log.sequences[entry.frame]);
     queue.take(1, length);
     sent += length * all.length;
-    if (session.isSpecial) break; // Its output may be metered for each message.
+    if (session.isMetered) break;
   }
   return sent === 0 ? -1 : sent;
 }

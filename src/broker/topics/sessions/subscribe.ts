@@ -83,6 +83,7 @@ function subscribeFree(
 
 /** @param filters routing names. @returns which of them the session had. */
 export function unsubscribeSession(context: ShardContext, session: Session, filters: readonly string[]): readonly boolean[] {
+  context.gathering.flushFor(filters);
   const existed = context.broker.unsubscribe(session, filters);
   const { durable } = session;
   for (const filter of filters) {

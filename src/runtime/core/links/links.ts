@@ -177,6 +177,17 @@ export class Links implements ShardLinks {
     }
   }
 
+  congested(): readonly ShardId[] {
+    const receivers = this.#receivers;
+    const shards: ShardId[] = [];
+    for (let peer = receivers.next(0); peer >= 0; peer = receivers.next(peer + 1)) {
+      if (!this.#outboundTo(peer).isCongested) continue;
+      this.#isHeldBack[peer] = 1;
+      shards.push(peer);
+    }
+    return shards;
+  }
+
   isFull(to: ShardId): boolean {
     return to !== this.self && this.#outboundTo(to).isFull;
   }

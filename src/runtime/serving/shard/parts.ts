@@ -248,6 +248,7 @@ function openEngine(
     clock,
     arrivals,
     random: platform.random,
+    pauseRules: platform.pauseRules,
     log,
     metrics,
     shardCount: links.shardCount,

@@ -4,6 +4,7 @@ import { type Clock, SystemClock } from '../../../base/clock.js';
 import { type EventLoop, SYSTEM_LOOP } from '../../../base/event-loop.js';
 import type { Logger } from '../../../base/logger.js';
 import { type Random, SystemRandom } from '../../../base/random.js';
+import type { PauseRules } from '../../../broker/topics/gather/write-pause.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../../journal/replication/limits.js';
 import { type CellWaits, systemWaits } from '../../../ring/cell-waits.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -33,6 +34,8 @@ export interface ShardPlatform {
   readonly linkLimits: LinkLimits;
   /** Makes a lane pause for this time after each step of its loading. The simulator sets it, because its work takes no time. */
   readonly loadPauseMs?: number | undefined;
+  /** See `BrokerParts.pauseRules`. */
+  readonly pauseRules?: PauseRules | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of a single node. @throws StoreError. */

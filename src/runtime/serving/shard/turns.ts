@@ -1,13 +1,15 @@
+import type { Timer } from '../../../base/event-loop.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import { Doorbell } from '../../../ring/doorbell.js';
 import type { ShardParts } from './parts.js';
 
 /*
-  The turns of a shard's thread. Four things start one, and each ends it in this order:
+  The turns of a shard's thread. Five things start one, and each ends it in this order:
 
     rows of the transport:   engines | (the transport submits by itself)              | flush
     records of other rings:  engines | transport.submit | release the rings' space    | flush | submit what relief brought
     a commit of the journal: engines | transport.submit                               | flush | submit
+    gathered deliveries:     engines | transport.submit                               | flush | submit
     the tick of 100 ms:      engines | transport.submit                               | flush | submit
 
   `flush`: rows of sessions and queues, what goes to other shards, and what goes to the journal, each together.
@@ -26,7 +28,10 @@ export class Turns {
   readonly #onRowsDone: () => void;
   #isScheduled = false;
   #isSpareScheduled = false;
+  #isDeliverySoon = false;
   #isClosed = false;
+  /** Ends the pause in which deliveries are gathered. */
+  #pauseTimer: Timer | null = null;
 
   constructor(parts: ShardParts, shard: ShardId, onRowsDone: () => void) {
     this.#parts = parts;
@@ -61,6 +66,7 @@ export class Turns {
   /** No turn begins after this, but for what the transport still has. */
   close(): void {
     this.#isClosed = true;
+    this.#pauseTimer?.cancel();
     this.#doorbell?.close();
   }
 
@@ -77,7 +83,7 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
-    if (engine.wantsTurn) this.#workSoon();
+    this.#scheduleNext();
   }
 
   /** Takes what other threads sent, then sleeps until the doorbell rings. */
@@ -95,7 +101,8 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
-    if (rings?.hasWork || engine.wantsTurn || this.#doorbell?.sleep() === false) this.#workSoon();
+    this.#scheduleNext();
+    if (rings?.hasWork || (!this.#isScheduled && this.#doorbell?.sleep() === false)) this.#workSoon();
   }
 
   /** Every 100 ms. */
@@ -115,7 +122,7 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
-    if (engine.wantsTurn) this.#workSoon();
+    this.#scheduleNext();
   }
 
   #onRows(rowCount: number): void {
@@ -128,7 +135,35 @@ export class Turns {
     links.flush();
     journal.flush();
     this.#onRowsDone();
+    this.#scheduleNext();
+  }
+
+  /** Asks for the turns that the engine needs, if no event will bring them. */
+  #scheduleNext(): void {
+    const { engine, platform } = this.#parts;
+    const { dueInMs } = engine.context.gathering;
     if (engine.wantsTurn) this.#workSoon();
+    if (this.#isDeliverySoon || dueInMs === Number.POSITIVE_INFINITY) return;
+    if (dueInMs === 0) {
+      this.#isDeliverySoon = true;
+      platform.loop.soon(() => {
+        this.#isDeliverySoon = false;
+        this.#deliverGathered();
+      });
+    } else
+      this.#pauseTimer ??= platform.loop.after(Math.ceil(dueInMs), () => {
+        this.#pauseTimer = null;
+        this.#deliverGathered();
+      });
+  }
+
+  #deliverGathered(): void {
+    const { gathering } = this.#parts.engine.context;
+    if (this.#isClosed) return;
+    if (gathering.dueInMs === 0) {
+      this.run(() => gathering.flush());
+      gathering.onWritten();
+    } else this.#scheduleNext();
   }
 
   #workSoon(): void {

@@ -9,7 +9,8 @@ import { BareSession } from '../sessions/bare-session.js';
 const CONNECTION = { id: 7, receiveMaximum: 10 } as TopicConnection;
 const STEPS = {
   hold: (session: BareSession) => session.hold(),
-  connect: (session: BareSession) => session.becomeConnecting(CONNECTION, { version: 5, isSpecial: false, expirySeconds: 60 }, 10, 1000),
+  connect: (session: BareSession) =>
+    session.becomeConnecting(CONNECTION, { version: 5, packetBytesMax: 1000, isMetered: false, expirySeconds: 60 }, 10, 1000),
   admit: (session: BareSession) => session.becomeOnline(),
   leave: (session: BareSession) => session.becomeOffline(),
   end: (session: BareSession) => session.becomeOver(),

@@ -1,6 +1,7 @@
 import { checkAnswers } from './answers.js';
 import { checkLinkResets, checkProbes } from './availability.js';
 import { checkComplaints } from './complaints.js';
+import { checkConnectionOrder } from './connection-order.js';
 import { checkConnectors } from './connectors.js';
 import { checkCopies } from './copies.js';
 import { checkCrossing } from './crossing.js';
@@ -42,6 +43,7 @@ export const CHECKERS: readonly Checker[] = [
   checkTransactions,
   checkDelivery,
   checkLive,
+  checkConnectionOrder,
   checkExactlyOnce,
   checkResumption,
   checkWills,

@@ -55,10 +55,12 @@ export class MqttClient implements Client {
     if (this.#link !== null) this.#subscriber.ask(this.#link);
   }
 
-  publish({ client, topic, qos, count, manner }: Extract<Action, { kind: 'publish' }>): void {
+  publish({ client, topic: first, otherTopics = [], qos, count, manner }: Extract<Action, { kind: 'publish' }>): void {
     const source = manner === 'delay' ? 'delayed' : 'publish';
-    for (let i = 0; i < count; i += 1)
+    for (let i = 0; i < count; i += 1) {
+      const topic = otherTopics[i - 1] ?? first;
       this.#publisher.add(newMessage({ name: this.#nextName(), source, client, topic, qos, retains: RETAINS[manner] }));
+    }
     if (this.#link !== null) this.#publisher.sendWaiting(this.#link);
   }
 

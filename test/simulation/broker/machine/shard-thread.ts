@@ -27,6 +27,7 @@ import { stagedLanesOf } from './staged-lanes.js';
 const LOAD_MS = 20;
 const LOAD_PAUSE_MS = 10;
 const MESSAGE_MS = 1;
+const EAGER_PAUSES = { socketsMin: 1, writeMsMin: 2 };
 
 /** A short run fills Raft logs, so that a copy which was away for a second has to be filled. */
 const SMALL_LIMITS: ReplicaLimits = {
@@ -165,6 +166,8 @@ export class ShardThread implements Thread<ShardOrder> {
       linkLimits: this.#linkLimits,
       // Where sessions sleep at once, a lane also pauses after each step of its loading.
       loadPauseMs: settings.mqtt.sleep_after === 0 ? LOAD_PAUSE_MS : undefined,
+      // Every second thread gathers deliveries after any write to a subscriber.
+      pauseRules: actor.scheduler.randomFor(`${actor.name} pauses`).below(2) === 0 ? EAGER_PAUSES : undefined,
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),

@@ -2,7 +2,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { BlockShape } from '../../transport/ports.js';
 import { buildPublish, type PublishFields } from '../../wire/frame/build-frame.js';
 import { PROPERTY } from '../../wire/frame/constants.js';
-import { frameLength } from '../../wire/frame/frame.js';
+import { behindTopicOf, frameLength, topicOfFrame, topicOffsetOf } from '../../wire/frame/frame.js';
 import { writeExpiry } from '../../wire/frame/frame-expiry.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { LARGE_BYTES } from '../../wire/frame/large-frames.js';
@@ -12,10 +12,20 @@ import type { MqttSession } from './session.js';
 const view = new PublishView();
 const NO_TOPIC: Uint8Array = new Uint8Array(0);
 
+/** An alias is used only if the topic is at least this share of the packet. */
+const ALIASED_SHARE_MIN = 1 / 8;
+
 /*
-  Packets made one by one, for MQTT 5 clients that announced a Maximum Packet Size or a Topic Alias Maximum: what they get depends on
-  what they got before. Large messages are made here for all clients, as a head for each and a payload that they share.
+  The few packets that are made one by one: one that is near its client's Maximum Packet Size, one with a topic alias, and a large one,
+  which is a head for each client and a payload that they share.
 */
+
+/** Whether an alias is worth a packet of its own. Ask only about a message that would have a block to itself. */
+export function wantsAlias({ connection }: MqttSession, bytes: Uint8Array, offset: number, length: number): boolean {
+  const aliases = connection?.outboundAliases ?? null;
+  if (aliases === null || behindTopicOf(bytes, offset) - topicOffsetOf(bytes, offset) < length * ALIASED_SHARE_MIN) return false;
+  return aliases.nextAlias > 0 || aliases.aliasOf(topicOfFrame(bytes, offset)) > 0;
+}
 
 /**
  * Sends one stored or passing PUBLISH as this client gets it.
@@ -57,8 +67,7 @@ export function sendSingly(
     payload,
   };
   const packet = buildPublish(fields, isLarge);
-  const limit = connection === null ? 0 : connection.packetBytesMax;
-  if (limit > 0 && frameLength(packet, 0) > limit) return false;
+  if (frameLength(packet, 0) > session.packetBytesMax) return false;
   // The client learns the alias from this packet, so it is given only now that the packet goes out.
   if (aliases !== null && known === 0 && alias > 0) aliases.assign(name);
   context.counts[COUNT.payloadBytesSent] += payload.length;
