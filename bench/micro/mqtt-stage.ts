@@ -28,6 +28,7 @@ import {
   type ConnectionId,
   EVENT,
   ROW_INTS,
+  SPACE_REGISTERED_FIRST,
   TRAFFIC_CELLS,
   type Transport,
 } from '../../src/transport/ports.js';
@@ -257,7 +258,7 @@ export class MqttStage {
       keepInput: unused,
       setFrameLimit: unused,
       outputRoom: () => Number.POSITIVE_INFINITY,
-      registerSpace: unused,
+      registerSpace: () => SPACE_REGISTERED_FIRST,
       unregisterSpace: unused,
       internTopic: () => TOPIC,
       topicName: () => topic,

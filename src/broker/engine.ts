@@ -140,7 +140,10 @@ export class BrokerEngine {
     parts.bans.onAdded = coalesceRuns(context, () => endBanned(context));
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
     runLinks.onAppended = (_from, firstTicket, count, outcome) => context.publishes.remoteAppends.onAnswer(firstTicket, count, outcome);
-    runLinks.onLinkRelieved = (shard) => context.flow.linkWaiters.release(shard);
+    runLinks.onLinkRelieved = (shard) => {
+      context.flow.linkWaiters.release(shard);
+      this.wantsTurn = true; // The answers that have waited for the link come too late for this turn.
+    };
     serveReleases(context);
     pullAfterGaps(context);
     serveHomes(context);

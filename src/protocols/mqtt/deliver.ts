@@ -152,7 +152,7 @@ function deliverQos0(context: MqttContext, group: Group, run: RunView): void {
 /** @returns the sessions that cannot take the run as a block. */
 function sendQos0(context: MqttContext, group: Group, run: RunView): readonly MqttSession[] {
   const { commands, shard } = context;
-  const except = group.noLocal ? run.connection : -1;
+  const except = group.noLocal ? (run.session?.slot ?? run.connection) : -1;
   if (run.hasLargeFrame) return group.sessions.filter(({ slot }) => slot !== except);
   const packetBytes = boundOf(group, run);
   if (group.list !== NO_LIST && packetBytes <= group.packetBytesMax) {

@@ -5,7 +5,7 @@ import type { MqttSession } from './session.js';
 
 /** No list: the group is small or needs a packet id for each. */
 export const NO_LIST = -1;
-/** From so many receivers on a list pays for itself, and no topic alias is worth a packet for each. */
+/** A group with this many receivers gets a list, and no topic aliases. */
 export const LIST_FROM = 4;
 
 /** Receivers of one topic who get the same bytes, but for the packet id. */

@@ -48,7 +48,7 @@ class RowsByKey {
 export class DeliveryOrder {
   /** The result of `choose`. */
   chosen: Int32Array = new Int32Array(0);
-  /** By row: 1 if it is among the chosen ones. */
+  /** A row has 1 here if it is among the chosen ones. */
   isChosen: Uint8Array = new Uint8Array(0);
   /** The row that was not ready, if `choose` has left any. */
   blocked: number = NONE;
@@ -59,7 +59,7 @@ export class DeliveryOrder {
   #connections: Int32Array = new Int32Array(0);
   #earlier: Int32Array = new Int32Array(0);
   #later: Int32Array = new Int32Array(0);
-  /** By connection: its earliest row that is not chosen, and whether one of its rows is on the stack. */
+  /** The earliest row of each connection that is not chosen, and whether one of its rows is on the stack. */
   #heads: Int32Array = new Int32Array(0);
   #isWaiting: Uint8Array = new Uint8Array(0);
   #stack: Int32Array = new Int32Array(0);

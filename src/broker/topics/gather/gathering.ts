@@ -1,7 +1,8 @@
 import { ShortCopier, wordsOf } from '../../../base/short-copier.js';
 import { plainFilter } from '../../../base/tenant-names.js';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
-import type { ShardId } from '../../core/model.js';
+import type { Front } from '../../core/peers/ports.js';
 import type { Receipts } from '../clients/receipts.js';
 import type { ShardContext } from '../context.js';
 import { PushRows } from '../messages/push-rows.js';
@@ -29,7 +30,7 @@ import type { Gathering } from './ports.js';
 import { PushedMarks } from './pushed-marks.js';
 import { type PauseRules, WritePause } from './write-pause.js';
 
-/** With so many bytes a pause ends, because the writes are long enough. */
+/** A pause ends when this many bytes wait, because the writes are then long enough. */
 const ENOUGH_BYTES = 256 * 1024;
 /** Beyond these limits no run waits for the earlier ones of its connection. */
 const ROWS_MAX = 128 * 1024;
@@ -51,7 +52,7 @@ export class ShardGathering implements Gathering {
   readonly #piece = new PushRows(PIECE_ROWS);
   #pieceStart = 0;
   readonly #copier = new ShortCopier();
-  /** By gathered row: see `RunView.overtaken`. */
+  /** The value of `RunView.overtaken` for each gathered row. */
   #overtaken: Float64Array = new Float64Array(0);
   readonly #firstOfGroup = new Map<number, number>();
   readonly #single = new PushRows(1);
@@ -107,7 +108,7 @@ export class ShardGathering implements Gathering {
     this.#single.forgetFrames();
   }
 
-  addRow(plan: Plan, rows: PushRows, at: number, from: ShardId): void {
+  addRow(plan: Plan, rows: PushRows, at: number, from: Front): void {
     const { receiverCount } = plan;
     if (receiverCount === 0) return;
     const { words } = rows;
@@ -120,6 +121,14 @@ export class ShardGathering implements Gathering {
     rows.loadPublisher(at, view);
     this.#keep(rows, at, from, plan, view);
     view.session = null;
+  }
+
+  firstSequences(): ReadonlyMap<GroupId, Sequence> {
+    const { words, size } = this.#rows;
+    const first = new Map<GroupId, Sequence>();
+    for (let at = 0; at < size * RUN_WORDS; at += RUN_WORDS)
+      if (!first.has(words[at + PUSH_LOG_GROUP])) first.set(words[at + PUSH_LOG_GROUP], longAt(words, at + PUSH_SEQUENCE));
+    return first;
   }
 
   afterGathered(done: () => void): void {
@@ -171,7 +180,7 @@ export class ShardGathering implements Gathering {
   }
 
   /** @param from is the shard that OWN_FRONT means in the row. */
-  #keep(source: PushRows, sourceAt: number, from: ShardId, plan: Plan, { session }: RunView): void {
+  #keep(source: PushRows, sourceAt: number, from: Front, plan: Plan, { session }: RunView): void {
     const rows = this.#rows;
     if (rows.size === 0) this.#planVersion = this.#context.plans.version;
     const at = rows.add(source, sourceAt, plan, session);

@@ -1,4 +1,5 @@
-import type { ShardId } from '../../core/model.js';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import type { Front } from '../../core/peers/ports.js';
 import type { PushRows } from '../messages/push-rows.js';
 import type { Plan } from '../routes/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
@@ -16,7 +17,9 @@ export interface Gathering {
   /** Takes the run in `context.run`. */
   add(tenant: Tenant, plan: Plan): void;
   /** Takes the run of a push row that the shard `from` has made. The row must stay as it is until `Deliveries.close`. */
-  addRow(plan: Plan, rows: PushRows, at: number, from: ShardId): void;
+  addRow(plan: Plan, rows: PushRows, at: number, from: Front): void;
+  /** Returns the sequence of the first waiting run of each log group. */
+  firstSequences(): ReadonlyMap<GroupId, Sequence>;
   /** Calls back when the runs that wait now have been delivered, which may be at once. */
   afterGathered(done: () => void): void;
   /** Delivers the runs that wait only for the end of a pause. */

@@ -24,7 +24,7 @@ export interface PushedMarksParts {
 */
 export class PushedMarks {
   readonly #parts: PushedMarksParts;
-  /** By front: its last mark, the highest stamp that waits for one, and whether it has been asked. */
+  /** The last mark of each front, the highest stamp that waits for one, and whether it has been asked. */
   readonly #marks: number[] = [];
   readonly #wanted: number[] = [];
   readonly #isAsked: boolean[] = [];

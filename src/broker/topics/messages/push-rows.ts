@@ -25,7 +25,7 @@ export class PushRows extends RunRows {
   /** Sets the publisher of a run that `load` has filled in. Only the holder of the rows knows how to find it. */
   loadPublisher: (at: number, run: RunView) => void = () => {};
 
-  /** By row: see `RunView.overtaken`. Null if no row overtakes another. */
+  /** The value of `RunView.overtaken` for each row. It is null if no row overtakes another. */
   overtaken: Float64Array | null = null;
 
   overtakenAt(at: number): number {

@@ -1,8 +1,9 @@
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { HISTOGRAM } from '../../../telemetry/metrics/histogram.js';
 import { PUBLISH_QOS_MASK } from '../../../wire/frame/constants.js';
-import type { ShardId } from '../../core/model.js';
+import type { Front } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
 import {
@@ -20,7 +21,7 @@ import { OWN_FRONT } from '../ports.js';
 import type { Plan } from '../routes/ports.js';
 import { APPENDED, type Appended } from './appended.js';
 import { drop, settleRun } from './settle.js';
-import { forwardBesidePlan, forwardRows, isLeftToQueues, spread } from './spread.js';
+import { forwardBesidePlan, forwardRows, isLeftToQueues, pushedAmong, spread } from './spread.js';
 import {
   IS_ANSWERED,
   IS_EARLY,
@@ -123,24 +124,23 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
   if (open !== null) forwardRows(context, page, open, first, page.size);
 }
 
-/** Delays the answers to the durable rows that were pushed to one of these shards. Nothing else slows down the publishers of other fronts. */
-function awaitLinks(context: ShardContext, page: WaitingPage, congested: readonly ShardId[]): void {
-  const rowsOf = congested.map((): number[] => []);
+/** Delays the answers to the durable rows whose pushes wait behind a full ring. Nothing else slows down the publishers of other fronts. */
+function awaitLinks(context: ShardContext, page: WaitingPage, congested: readonly Front[]): void {
+  const rows: number[] = [];
+  const links = new Set<Front>();
   for (let row = 0; row < page.size; row += 1) {
     const { state, tenant } = page.parts[page.partOf[row]];
     if (state !== 'durable' || tenant === null) continue;
-    const { shards } = planOf(context, page, row).audience;
-    const link = congested.findIndex((shard) => shards.includes(shard));
-    if (link < 0) continue;
+    const full = pushedAmong(planOf(context, page, row), congested);
+    if (full.length === 0) continue;
     page.states[row] |= WAITS_FOR_LINK;
-    rowsOf[link].push(row);
+    rows.push(row);
+    for (const front of full) links.add(front);
   }
-  for (const [link, rows] of rowsOf.entries()) {
-    if (rows.length === 0) continue;
-    context.flow.linkWaiters.whenRelieved(congested[link], () => {
-      for (const row of rows) endWait(context, page, row, WAITS_FOR_LINK);
-    });
-  }
+  const endWaits = (): void => {
+    for (const row of rows) endWait(context, page, row, WAITS_FOR_LINK);
+  };
+  askAll([...links], (front, settle) => context.flow.linkWaiters.whenRelieved(front, settle), endWaits);
 }
 
 function hasQos({ rows }: WaitingPage, at: number): boolean {

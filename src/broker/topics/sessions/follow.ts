@@ -115,14 +115,19 @@ function place(
   // The sequences of a group in memory may have begun anew since the start was stored.
   const nextOf = new Map(starts.length === 0 ? [] : positions.flat());
   const reachable = starts.map(([group, first]) => [group, Math.min(first, nextOf.get(group) ?? first)] as const);
+  const gathered = session.slot < 0 || context.gathering.isEmpty ? null : context.gathering.firstSequences();
   for (const [at, placed] of positions.entries()) {
     const since = sinceOf(at);
     for (const [group, next] of placed) {
       const cursor = durable.cursors.get(group);
       const floor = cursor?.floor ?? reachable.find(([other]) => other === group)?.[1];
       // What is before is not for a new filter: the index may be older, for other sessions have it too. What was taken may be read again.
-      if (floor === undefined) durable.cursorAt(group, next).isLive = session.slot >= 0;
-      else if (since !== undefined && floor < next) since.set(group, next);
+      if (floor === undefined) {
+        // The pushes that came before this answer may still be gathered, and would have begun the cursor.
+        const first = since === undefined ? next : Math.min(next, gathered?.get(group) ?? next);
+        durable.cursorAt(group, first).isLive = session.slot >= 0;
+        if (first < next) since?.set(group, next);
+      } else if (since !== undefined && floor < next) since.set(group, next);
       else continue;
       noteProgress(context, session);
     }

@@ -90,7 +90,7 @@ interface Batch {
   bytes: number;
 }
 
-/** What one flush has sent so far. */
+/** The batches and bytes that one flush has sent so far. */
 interface Flush {
   batches: number;
   bytes: number;

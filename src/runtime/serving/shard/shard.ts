@@ -361,6 +361,7 @@ export class Shard {
         this.#bridges.close();
         this.#member?.beginStop();
         this.#turns.run(() => {
+          engine.context.gathering.flushAll();
           engine.queues.beginStop();
           engine.context.holder.offline.beginStop();
           this.#parts.connections.beginDrain();
