@@ -76,6 +76,7 @@ struct alignas(64) Connection {
   int32_t lastTopic = -1;
   std::unique_ptr<Stream> stream;  // TLS or WebSocket; null for a plain socket.
 
+  uint32_t messagesWrittenMs = 0u - OUTPUT_JOIN_MS;  // When PUBLISH frames were last written.
   uint32_t lowMarkBytes = 0;
   uint32_t outputBytesMax = 0;
   uint32_t frameBytesMax = 0;

@@ -54,7 +54,8 @@ namespace robust {
   X(COUNTER_CLOSED_FOR_INPUT, 10)                                                                                     \
   X(COUNTER_CLOSED_FOR_OUTPUT, 11)                                                                                    \
   X(COUNTER_OUTPUT_MEMORY, 12)                                                                                        \
-  X(COUNTER_MESSAGE_WRITES, 13)                                                                                       \
+  X(COUNTER_JOINABLE_WRITES, 13)                                                                                      \
+  X(COUNTER_BACKLOG_WRITES, 14)                                                                                       \
   X(COUNTER_PAYLOAD_MEMORY, 15)                                                                                       \
   X(COUNTERS_COUNT, 16)                                                                                               \
   X(TRAFFIC_MESSAGES_IN, 0)                                                                                            \
@@ -89,6 +90,7 @@ namespace robust {
   X(OUTPUT_SHORT_MARK_BYTES, 16384)                                                                                   \
   X(OUTPUT_SCAN_TICKS, 5)                                                                                             \
   X(OUTPUT_BURST_BYTES, 4194304)                                                                                      \
+  X(OUTPUT_JOIN_MS, 25)                                                                                               \
   X(OUTPUT_TURN_BYTES, 4194304)                                                                                       \
   X(UNBUDGETED_INPUT_BYTES, 131072)
 

@@ -33,7 +33,10 @@ void Output::flush(Connection& connection) {
   dropSegments(connection);
   if (connection.isOutputDead) return;
   traffic_.of(connection)[TRAFFIC_MESSAGES_OUT] += connection.queuedMessages;
-  counters_[COUNTER_MESSAGE_WRITES] += connection.queuedMessages > 0;
+  if (connection.queuedMessages > 0) {
+    counters_[COUNTER_JOINABLE_WRITES] += connection.queuedMessages > 1 || nowMs_ - connection.messagesWrittenMs < OUTPUT_JOIN_MS;
+    connection.messagesWrittenMs = nowMs_;
+  }
   connection.queuedMessages = 0;
   written_ = 0;
   bool isTurnUsedUp = payload_ != nullptr && payloadBytesWritten_ + payload_->length > OUTPUT_TURN_BYTES;
@@ -189,6 +192,7 @@ void Output::flushPending(Connection& connection, uint32_t readyCount) {
   while (connection.pending.length > 0 && !connection.isOutputDead) {
     uint32_t written = write(connection, pieces, store_.gather(connection.pending, pieces, backlogPiecesMax, bytesMax));
     if (written == 0) return;
+    counters_[COUNTER_BACKLOG_WRITES] += 1;
     store_.consume(connection.pending, written);
     subtractWaiting(connection, written);
     if (isPaced) return;

@@ -76,6 +76,7 @@ class Output {
   uint64_t memoryBytes() const { return store_.memoryBytes() + 2 * deliveredBytes_; }
   uint64_t payloadMemoryBytes() const { return store_.payloadMemoryBytes(); }
   bool holds(const Payload& payload) { return store_.holds(payload); }
+  void setNow(uint32_t nowMs) { nowMs_ = nowMs; }
   void onTick() { tick_++; }
   uint32_t tick() const { return tick_; }
   uint32_t stalledTicks(const Connection& connection) const { return tick_ - connection.progressTick; }
@@ -171,6 +172,7 @@ class Output {
   uint64_t payloadBytesWritten_ = 0;  // By `flushWithPayload` in this batch of commands.
   uint64_t deliveredBytes_ = 0;  // Given to carriers and not acknowledged.
   uint32_t tick_ = 0;
+  uint32_t nowMs_ = 0;  // Since the reactor began, as of the last flush of all connections. It wraps around.
 };
 
 }  // namespace robust

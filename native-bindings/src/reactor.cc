@@ -374,6 +374,7 @@ void Reactor::maintain() {
 
 void Reactor::flushAll() {
   std::vector<Connection*>& dirty = output_.dirty();
+  if (!dirty.empty()) output_.setNow(static_cast<uint32_t>((nowNs() - startedNs_) / 1'000'000));
   for (size_t at = 0; at < dirty.size(); at++) finishConnection(*dirty[at]);
   dirty.clear();
   output_.resetSegments();

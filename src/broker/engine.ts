@@ -142,6 +142,7 @@ export class BrokerEngine {
     runLinks.onAppended = (_from, firstTicket, count, outcome) => context.publishes.remoteAppends.onAnswer(firstTicket, count, outcome);
     runLinks.onLinkRelieved = (shard) => {
       context.flow.linkWaiters.release(shard);
+      context.flow.answerWaits.review();
       this.wantsTurn = true; // The answers that have waited for the link come too late for this turn.
     };
     serveReleases(context);
@@ -344,6 +345,7 @@ export class BrokerEngine {
     const { context } = this;
     const { broker } = context;
     const { doneLines } = context.shared;
+    context.flow.answerWaits.endTurn();
     context.gathering.endTurn();
     this.wantsTurn = true;
     for (let round = 0; this.wantsTurn && round < QUEUE_ROUNDS_MAX; round += 1) {
@@ -353,7 +355,7 @@ export class BrokerEngine {
     context.holder.offline.endTurn();
     context.holder.saves.flush();
     if (context.endTurnOfLeads()) this.wantsTurn = true; // They may have changed something.
-    if (context.routes.endTurn()) this.wantsTurn = true;
+    if (context.routes.endTurn() || context.flow.answerWaits.hasPassingRuns) this.wantsTurn = true;
     broker.endTurn();
   }
 
@@ -399,7 +401,7 @@ export class BrokerEngine {
   /** See `PeerLinks.onPeerReplaced`. @param hasKeptMemory the new link leads to the same leader of a lane as the one before. */
   onPeerReplaced(peer: ShardId, hasKeptMemory = false): void {
     const { context } = this;
-    context.gathering.flushAll(); // The sequences of a group in memory may begin anew.
+    context.gathering.flushAll(); // A new leader numbers the records of a log group in memory from the start.
     context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
     context.peers.onShardReplaced(peer, hasKeptMemory);
     context.publishes.remoteAppends.onShardReplaced(peer);
@@ -434,7 +436,7 @@ export class BrokerEngine {
     context.streamChanges.onTick();
     context.watches.onTick();
     releaseRuns(context);
-    context.flow.linkWaiters.onTick();
+    context.flow.answerWaits.onTick();
     context.publishes.waiting.releaseFinished();
     context.publishes.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
     context.gathering.onTick();

@@ -267,8 +267,10 @@ export const COUNTER = {
   closedForOutput: 11,
   /** Memory that waiting output takes. Receivers of the same bytes may share it. */
   outputMemory: 12,
-  /** How often the output of a turn had PUBLISH frames for a connection. */
-  messageWrites: 13,
+  /** Writes with several PUBLISH frames, or with one that follows the last such write of its connection within `joinMs`. */
+  joinableWrites: 13,
+  /** Writes of output that had to wait for an earlier turn's writes, or for its socket. */
+  backlogWrites: 14,
   /** The part of `outputMemory` that is in large payloads. */
   payloadMemory: 15,
 } as const;
@@ -299,6 +301,8 @@ export const OUTPUT_RULES = {
   scanTicks: 5,
   burstBytes: 4_194_304,
   turnBytes: 4_194_304,
+  /** See `COUNTER.joinableWrites`. */
+  joinMs: 25,
 } as const;
 
 /** What a protocol sees of the memory for the input of one shard. See input-budget.ts. */

@@ -13,6 +13,7 @@ import { PAUSE_RULES } from './gather/write-pause.js';
 import { SessionHomes } from './homes/session-homes.js';
 import { LargeDeliveries } from './large/large-deliveries.js';
 import { LargeLoads } from './large/large-loads.js';
+import { AnswerWaits } from './links/answer-waits.js';
 import { LinkWaiters } from './links/link-waiters.js';
 import { RemoteAppends } from './links/remote-appends.js';
 import { BatchedDeliveries } from './publish/batched-deliveries.js';
@@ -45,6 +46,7 @@ export function openFeatures(
       patience: new Patience(context),
       receiverLag: new LaggingReceivers(context),
       linkWaiters: new LinkWaiters(context),
+      answerWaits: new AnswerWaits(context),
       largeDeliveries: new LargeDeliveries(transport),
       largeLoads: new LargeLoads(context),
     },

@@ -54,14 +54,15 @@ export function deliverBatchToAll(context: MqttContext, plan: MqttFanOut, batch:
     return;
   }
   for (const group of whole.qos === 0 ? plan.all : plan.zero) {
-    if (group.noLocal) batch.eachRun(() => deliverQos0(context, group, context.run));
+    if (group.noLocal && group.sessions.some((session) => batch.isPublisher(session)))
+      batch.eachRun(() => deliverQos0(context, group, context.run));
     else {
       const rest = sendQos0(context, group, whole);
       if (rest.length > 0) batch.eachRun(() => deliverQos0Singly(context, group, rest));
     }
   }
   for (const group of whole.qos === 0 ? [] : plan.acknowledged) {
-    const rest = group.noLocal ? group.sessions : sendBatch(context, group, batch);
+    const rest = sendBatch(context, group, batch);
     if (rest.length > 0) queueBatch(context, group, batch, rest);
   }
   if (plan.special.length > 0) batch.eachRun(() => deliverToSpecial(context, plan));
@@ -101,7 +102,8 @@ function sendBatch(context: MqttContext, group: Group, batch: RunBatchView): Mqt
   let kept: Delivery[] | null = null;
   let receivers = 0;
   for (const session of group.sessions) {
-    if (!takesBatch(shard, session, batch) || !takeLimits(context, session, whole, packetBytes)) {
+    const hasOwn = group.noLocal && batch.isPublisher(session);
+    if (hasOwn || !takesBatch(shard, session, batch) || !takeLimits(context, session, whole, packetBytes)) {
       rest.push(session);
       continue;
     }

@@ -59,7 +59,7 @@ export class NodeCommandSink implements CommandSink {
     const target = reactor.live(connection);
     if (target === null) return;
     const download = reactor.largePayloads.open(target);
-    reactor.output.flush(target, download);
+    reactor.output.flush(target, download, reactor.elapsedMs());
     download.writePayload(payload);
     reactor.counters[COUNTER.bytesOut] += payload.length;
     reactor.traffic.add(connection, TRAFFIC.bytesOut, payload.length);

@@ -51,6 +51,8 @@ export class Connection {
   lastSegment: number = NO_SEGMENT;
   /** PUBLISH frames in its segments. */
   queuedMessages = 0;
+  /** When PUBLISH frames were last written, in whole milliseconds since the reactor began. */
+  messagesWrittenMs: number = -OUTPUT_RULES.joinMs;
   isDirty = false;
   /** Above the high mark, not yet below the low mark. `wasCongested` is what the protocol was told. */
   isCongested = false;

@@ -1,6 +1,6 @@
 import type { EventLoop } from '../../base/event-loop.js';
 import { SharedBytes } from '../../base/shared-bytes.js';
-import { OUTPUT_RULES, TRAFFIC_DOWNLOAD_TICK } from '../ports.js';
+import { COUNTER, OUTPUT_RULES, TRAFFIC_DOWNLOAD_TICK } from '../ports.js';
 import type { Connection } from './connection.js';
 import { Download } from './download.js';
 import type { Reactor } from './reactor.js';
@@ -108,6 +108,7 @@ export class LargePayloads {
       this.end(connection);
       if (connection.phase === 'closing') reactor.output.markDirty(connection);
     }
+    reactor.counters[COUNTER.backlogWrites] += 1;
     connection.carrier?.write(piece);
     reactor.onWaiting(connection);
     return piece.length;

@@ -1,5 +1,14 @@
 import { assert } from '../../base/assert.js';
-import { type BlockId, COUNTER, SPACE_ARENA, SPACE_REGISTERED_FIRST, SPACE_SCRATCH, type SpaceId, TRAFFIC } from '../ports.js';
+import {
+  type BlockId,
+  COUNTER,
+  OUTPUT_RULES,
+  SPACE_ARENA,
+  SPACE_REGISTERED_FIRST,
+  SPACE_SCRATCH,
+  type SpaceId,
+  TRAFFIC,
+} from '../ports.js';
 import { type Block, copyBlock, keptBytes } from './block.js';
 import type { Carrier } from './carrier.js';
 import { type Connection, NO_SEGMENT } from './connection.js';
@@ -100,7 +109,7 @@ export class Output {
   }
 
   /** Hands the connection's segments to its carrier in one write. */
-  flush(connection: Connection, carrier: Pick<Carrier, 'keepsBytes' | 'write'>): void {
+  flush(connection: Connection, carrier: Pick<Carrier, 'keepsBytes' | 'write'>, nowMs: number): void {
     const first = connection.firstSegment;
     if (first === NO_SEGMENT) return;
     const bytes = this.#join(first, carrier.keepsBytes);
@@ -109,7 +118,11 @@ export class Output {
     this.#counters[COUNTER.writes] += 1;
     this.#traffic.add(connection.id, TRAFFIC.messagesOut, connection.queuedMessages);
     this.#traffic.add(connection.id, TRAFFIC.bytesOut, bytes.length);
-    if (connection.queuedMessages > 0) this.#counters[COUNTER.messageWrites] += 1;
+    if (connection.queuedMessages > 0) {
+      const isJoinable = connection.queuedMessages > 1 || nowMs - connection.messagesWrittenMs < OUTPUT_RULES.joinMs;
+      if (isJoinable) this.#counters[COUNTER.joinableWrites] += 1;
+      connection.messagesWrittenMs = nowMs;
+    }
     connection.queuedMessages = 0;
     carrier.write(bytes);
   }

@@ -92,8 +92,12 @@ export class Reactor {
     if (this.#ready.length > 0) this.#schedule();
   }
 
+  elapsedMs(): number {
+    return Math.floor(this.#options.clock.monotonicMs() - this.#startedMs);
+  }
+
   now(): number {
-    return Math.floor((this.#options.clock.monotonicMs() - this.#startedMs) / 100);
+    return Math.floor(this.elapsedMs() / 100);
   }
 
   close(): void {
@@ -371,7 +375,7 @@ export class Reactor {
       this.output.drop(connection);
       return;
     }
-    this.output.flush(connection, connection.download ?? carrier);
+    this.output.flush(connection, connection.download ?? carrier, this.elapsedMs());
     this.onWaiting(connection);
     if (connection.phase !== 'closing' || connection.isShutDown) return;
     if (connection.download !== null && connection.lingerMs > 0) {

@@ -74,7 +74,7 @@ export class UnacknowledgedRuns {
   groups = 0;
   passing = 0;
   passingBytes = 0;
-  /** For publish/connection-order.ts: the number of receipts with a stamp, and the log group and lane that all their runs have. */
+  /** The number of receipts with a stamp, and the common log group and lane of their runs. See publish/connection-order.ts. */
   ordered = 0;
   group = 0;
   lane = 0;

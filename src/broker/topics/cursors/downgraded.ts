@@ -21,14 +21,7 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 /** Nothing is kept for them any more. */
 export function dropDowngraded(context: ShardContext, session: Session, durable: DurableSession): void {
   // The session may have pulled runs that this shard is still gathering. Without its cursors it would get them again.
-  if (durable.downgraded !== null && session.slot >= 0 && !context.gathering.isEmpty) {
-    context.later(() => {
-      if (durable.downgraded === null) return;
-      context.gathering.flushAll();
-      session.drain();
-    });
-    return;
-  }
+  if (session.slot >= 0 && !context.gathering.hasDelivered(durable.pulledUpToSerial)) return;
   for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
   if (durable.downgraded !== null) context.plans.onSessionChanged(session);
   durable.forgetDowngraded();

@@ -34,7 +34,7 @@ export function mergeArrivals(context: ShardContext, session: Session, durable: 
       } else if (of < until) until = of;
     }
     if (first === null) {
-      durable.becomeLive();
+      durable.becomeLive(context.gathering.serialLast);
       return;
     }
     moveSome(context, session, durable, first, until);

@@ -1,6 +1,6 @@
 import type { LargeDeliveries } from '../large/large-deliveries.js';
 import type { LargeLoads } from '../large/large-loads.js';
-import type { LinkThrottle } from '../links/run-ports.js';
+import type { AnswerThrottle, LinkThrottle } from '../links/run-ports.js';
 import type { ReceiverLag } from '../routes/ports.js';
 import type { Overload } from './overload.js';
 import type { Patience } from './patience.js';
@@ -12,6 +12,7 @@ export interface Flow {
   readonly throttle: Throttle;
   readonly patience: Patience;
   readonly linkWaiters: LinkThrottle;
+  readonly answerWaits: AnswerThrottle;
   readonly receiverLag: ReceiverLag;
   readonly largeDeliveries: LargeDeliveries;
   readonly largeLoads: LargeLoads;

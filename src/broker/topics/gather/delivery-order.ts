@@ -1,12 +1,24 @@
-import { topicHashOf } from '../../../wire/frame/frame.js';
-import { longAt, PUSH_FRONT, RUN_OFFSET, RUN_ORDER, RUN_PUBLISHER, RUN_WORDS, type RunRows } from '../messages/run-rows.js';
+import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
+import {
+  longAt,
+  PUSH_FRONT,
+  PUSH_LOG_GROUP,
+  PUSH_SEQUENCE,
+  RUN_OFFSET,
+  RUN_ORDER,
+  RUN_PUBLISHER,
+  RUN_WORDS,
+} from '../messages/run-rows.js';
+import type { GatheredRows } from './gathered-rows.js';
 
 const NONE = -1;
 const ROWS_FIRST = 256;
 /** Shards that differ only above these bits share their lists, which keeps more order than needed. */
 const FRONT_BITS = 8;
 
-/** Maps 32-bit keys to rows. It is filled anew for each ordering. */
+type Rows = Pick<GatheredRows, 'words' | 'bytes' | 'frameWords' | 'size'>;
+
+/** A hash table from 32-bit keys to rows. Each ordering clears it. */
 class RowsByKey {
   #keys: Int32Array = new Int32Array(0);
   #rows: Int32Array = new Int32Array(0);
@@ -24,15 +36,27 @@ class RowsByKey {
 
   /** @returns the row that the key had before, or NONE. */
   replace(key: number, row: number): number {
+    const slot = this.#slotOf(key);
+    const before = this.#rows[slot];
+    this.#rows[slot] = row;
+    return before;
+  }
+
+  /** Gives the key the lower of this row and the one that it has. @returns that row. */
+  keepLower(key: number, row: number): number {
+    const slot = this.#slotOf(key);
+    if (this.#rows[slot] === NONE || this.#rows[slot] > row) this.#rows[slot] = row;
+    return this.#rows[slot];
+  }
+
+  #slotOf(key: number): number {
     const keys = this.#keys;
     const rows = this.#rows;
     const mask = -1 >>> this.#shift;
     let slot = Math.imul(key, 0x9e3779b1) >>> this.#shift;
     while (rows[slot] !== NONE && keys[slot] !== key) slot = (slot + 1) & mask;
-    const before = rows[slot];
     keys[slot] = key;
-    rows[slot] = row;
-    return before;
+    return slot;
   }
 }
 
@@ -50,6 +74,8 @@ export class DeliveryOrder {
   chosen: Int32Array = new Int32Array(0);
   /** A row has 1 here if it is among the chosen ones. */
   isChosen: Uint8Array = new Uint8Array(0);
+  /** The value of `RunView.overtaken` for each chosen row. */
+  overtaken: Float64Array = new Float64Array(0);
   /** The row that was not ready, if `choose` has left any. */
   blocked: number = NONE;
   readonly #lastOfKey = new RowsByKey();
@@ -73,10 +99,16 @@ export class DeliveryOrder {
   }
 
   /** Chooses rows until the next one is not ready. @returns their number. */
-  choose(rows: RunRows, size: number, isReady: (at: number) => boolean): number {
-    this.#reset(size);
-    this.#linkTopics(rows, size);
-    this.#linkConnections(rows.words, size);
+  choose(rows: Rows, isReady: (at: number) => boolean): number {
+    this.#reset(rows.size);
+    this.#linkTopics(rows);
+    this.#linkConnections(rows);
+    const count = this.#takeReady(rows.size, isReady);
+    this.#findOvertaken(rows, count);
+    return count;
+  }
+
+  #takeReady(size: number, isReady: (at: number) => boolean): number {
     const { chosen, isChosen } = this;
     const connections = this.#connections;
     const heads = this.#heads;
@@ -112,14 +144,29 @@ export class DeliveryOrder {
     return count;
   }
 
-  #linkTopics({ words, bytes }: RunRows, size: number): void {
+  /** Notes for each chosen row the first row of its log group that it overtakes. The later ones that matter to a cursor have higher sequences. */
+  #findOvertaken({ words, size }: Rows, count: number): void {
+    const { chosen, isChosen, overtaken } = this;
+    const firstOfGroup = this.#lastOfKey;
+    firstOfGroup.clear(size);
+    for (let row = size - 1; row >= 0 && count < size; row -= 1)
+      if (isChosen[row] === 0) firstOfGroup.replace(words[row * RUN_WORDS + PUSH_LOG_GROUP], row);
+    for (let place = count - 1; place >= 0; place -= 1) {
+      const row = chosen[place];
+      const first = firstOfGroup.keepLower(words[row * RUN_WORDS + PUSH_LOG_GROUP], row);
+      if (first < row) overtaken[row] = longAt(words, first * RUN_WORDS + PUSH_SEQUENCE);
+    }
+  }
+
+  #linkTopics(rows: Rows): void {
+    const { words, size } = rows;
     this.#lastOfKey.clear(size);
     for (let row = 0; row < size; row += 1)
-      this.#earlierOfTopic[row] = this.#lastOfKey.replace(topicHashOf(bytes, words[row * RUN_WORDS + RUN_OFFSET]) | 0, row);
+      this.#earlierOfTopic[row] = this.#lastOfKey.replace(topicKeyOf(rows, words[row * RUN_WORDS + RUN_OFFSET]), row);
   }
 
   /** Each lane pushes the rows of a connection in their order, so the search for a row's place begins at the row that came last. */
-  #linkConnections(words: Int32Array, size: number): void {
+  #linkConnections({ words, size }: Rows): void {
     const stamps = this.#stamps;
     const earlier = this.#earlier;
     const later = this.#later;
@@ -145,12 +192,14 @@ export class DeliveryOrder {
   }
 
   #reset(size: number): void {
-    if (this.chosen.length >= size) {
-      this.isChosen.fill(0, 0, size);
-      this.#isWaiting.fill(0, 0, size);
-      return;
-    }
-    const rows = Math.max(ROWS_FIRST, 2 * size);
+    if (this.chosen.length < size) this.#resize(Math.max(ROWS_FIRST, 2 * size));
+    this.isChosen.fill(0, 0, size);
+    this.#isWaiting.fill(0, 0, size);
+    this.overtaken.fill(Number.POSITIVE_INFINITY, 0, size);
+  }
+
+  #resize(rows: number): void {
+    this.overtaken = new Float64Array(rows);
     this.chosen = new Int32Array(rows);
     this.isChosen = new Uint8Array(rows);
     this.#stamps = new Float64Array(rows);
@@ -162,4 +211,14 @@ export class DeliveryOrder {
     this.#isWaiting = new Uint8Array(rows);
     this.#stack = new Int32Array(rows);
   }
+}
+
+/** A hash of a frame's topic that takes four bytes a step. The last step may overlap the one before, or the head of the frame. */
+function topicKeyOf({ bytes, frameWords }: Rows, offset: number): number {
+  const from = topicOffsetOf(bytes, offset);
+  const last = behindTopicOf(bytes, offset) - 4;
+  let key = last - from;
+  for (let at = from; at < last; at += 4) key = Math.imul(key ^ (key >>> 15) ^ frameWords.getInt32(at, true), 0x85ebca6b);
+  // A topic of one byte would reach back to the Remaining Length.
+  return key ^ (key >>> 15) ^ (frameWords.getInt32(last, true) >> (last < from - 2 ? 8 : 0));
 }

@@ -1,6 +1,7 @@
 import { ShortCopier, wordsOf } from '../../../base/short-copier.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { Front } from '../../core/peers/ports.js';
 import type { Receipts } from '../clients/receipts.js';
@@ -12,6 +13,7 @@ import {
   PUSH_FRONT,
   PUSH_LOG_GROUP,
   PUSH_SEQUENCE,
+  RUN_COUNT,
   RUN_FLAGS,
   RUN_LENGTH,
   RUN_OFFSET,
@@ -28,13 +30,14 @@ import { DeliveryOrder } from './delivery-order.js';
 import { GatheredRows } from './gathered-rows.js';
 import type { Gathering } from './ports.js';
 import { PushedMarks } from './pushed-marks.js';
+import { groupByReceivers } from './receiver-classes.js';
 import { type PauseRules, WritePause } from './write-pause.js';
 
 /** A pause ends when this many bytes wait, because the writes are then long enough. */
-const ENOUGH_BYTES = 256 * 1024;
-/** Beyond these limits no run waits for the earlier ones of its connection. */
-const ROWS_MAX = 128 * 1024;
+const ENOUGH_BYTES = 512 * 1024;
+/** Beyond these bytes, or this share of the backlog budget, no run waits for the earlier ones of its connection. */
 const BYTES_MAX = 32 * 1024 * 1024;
+const BUDGET_SHARE = 1 / 4;
 /** The rows are staged and delivered in pieces of this size. */
 const PIECE_ROWS = 1024;
 const PIECE_BYTES = 256 * 1024;
@@ -52,13 +55,11 @@ export class ShardGathering implements Gathering {
   readonly #piece = new PushRows(PIECE_ROWS);
   #pieceStart = 0;
   readonly #copier = new ShortCopier();
-  /** The value of `RunView.overtaken` for each gathered row. */
-  #overtaken: Float64Array = new Float64Array(0);
-  readonly #firstOfGroup = new Map<number, number>();
+  readonly #overtaken = new Float64Array(PIECE_ROWS);
+  /** The answers of `countEnded` during a flush. */
+  readonly #endedAmong = new Map<Plan['receivers'], number>();
   readonly #single = new PushRows(1);
   readonly #view = new RunView();
-  /** The plans of the rows are valid while `Plans.version` has this value. */
-  #planVersion = 0;
   /** The serial of the last row with FLAG_FOLLOWS. */
   #followsSerial = 0;
   /** The first word of the row at which the last flush has stopped, or -1. */
@@ -66,13 +67,21 @@ export class ShardGathering implements Gathering {
   #isFlushing = false;
   #waiters: { readonly serial: number; readonly done: () => void }[] = [];
   #ticks = 0;
+  /** The most rows and bytes that a flush has found since the memory was last shrunk. */
+  #sizeMax = 0;
+  #filledMax = 0;
+  /** The bytes that count in the backlog budget. */
+  #chargedBytes = 0;
 
   constructor(context: ShardContext, receipts: Receipts, rules: PauseRules) {
     this.#context = context;
     this.#marks = new PushedMarks({ peers: context.peers, arrivals: context.arrivals, receipts });
     this.#socketsMin = rules.socketsMin;
     this.#pause = new WritePause(context.clock, context.transport.counters, rules);
-    this.#piece.overtaken = new Float64Array(PIECE_ROWS);
+    this.#piece.overtaken = this.#overtaken;
+    this.#single.loadPublisher = (_at, run) => {
+      run.session = context.run.session;
+    };
     this.#piece.loadPublisher = (at, run) => {
       const row = this.#order.chosen[this.#pieceStart + at / RUN_WORDS];
       const session = this.#rows.sessions[row];
@@ -99,28 +108,28 @@ export class ShardGathering implements Gathering {
     const { run, deliveries, peers } = this.#context;
     const { receiverCount } = plan;
     if (receiverCount === 0) return;
+    this.#pause.onRun();
     if (!run.follows && this.#passes(receiverCount, run.length)) {
       deliveries.add(plan.fanOuts);
       return;
     }
     this.#single.store(0, run, tenant.number, NO_GROUP);
-    this.#keep(this.#single, 0, peers.self, plan, run);
+    this.#keep(this.#single, 0, RUN_WORDS, peers.self, plan);
     this.#single.forgetFrames();
   }
 
-  addRow(plan: Plan, rows: PushRows, at: number, from: Front): void {
+  addRows(plan: Plan, rows: PushRows, first: number, end: number, from: Front): void {
     const { receiverCount } = plan;
     if (receiverCount === 0) return;
+    this.#pause.onRun();
     const { words } = rows;
-    if ((words[at + RUN_FLAGS] & FLAG_FOLLOWS) === 0 && this.#passes(receiverCount, words[at + RUN_LENGTH])) {
-      this.#context.deliveries.addRow(plan.fanOuts, rows, at);
+    let flags = 0;
+    for (let at = first; at < end; at += RUN_WORDS) flags |= words[at + RUN_FLAGS];
+    if ((flags & FLAG_FOLLOWS) !== 0 || !this.#passes(receiverCount, words[first + RUN_LENGTH])) {
+      this.#keep(rows, first, end, from, plan);
       return;
     }
-    const view = this.#view;
-    view.orderUs = longAt(words, at + RUN_ORDER);
-    rows.loadPublisher(at, view);
-    this.#keep(rows, at, from, plan, view);
-    view.session = null;
+    for (let at = first; at < end; at += RUN_WORDS) this.#context.deliveries.addRow(plan.fanOuts, rows, at);
   }
 
   firstSequences(): ReadonlyMap<GroupId, Sequence> {
@@ -129,6 +138,10 @@ export class ShardGathering implements Gathering {
     for (let at = 0; at < size * RUN_WORDS; at += RUN_WORDS)
       if (!first.has(words[at + PUSH_LOG_GROUP])) first.set(words[at + PUSH_LOG_GROUP], longAt(words, at + PUSH_SEQUENCE));
     return first;
+  }
+
+  hasDelivered(serial: number): boolean {
+    return this.#rows.size === 0 || this.#rows.serials[0] > serial;
   }
 
   afterGathered(done: () => void): void {
@@ -154,10 +167,13 @@ export class ShardGathering implements Gathering {
   }
 
   endTurn(): void {
-    const { size, filled, serials } = this.#rows;
-    if (size > ROWS_MAX || filled > BYTES_MAX) this.flushAll();
-    else if (size > 0 && this.#followsSerial >= serials[0]) this.#marks.refresh();
-    else if (filled >= ENOUGH_BYTES) this.flush();
+    const { backlogs } = this.#context.flow.overload;
+    const rows = this.#rows;
+    if (rows.byteLength > Math.min(BYTES_MAX, backlogs.bytesMax * BUDGET_SHARE)) this.flushAll();
+    else if (rows.size > 0 && this.#followsSerial >= rows.serials[0]) this.#marks.refresh();
+    else if (rows.filled >= ENOUGH_BYTES) this.flush();
+    backlogs.usedBytes += rows.byteLength - this.#chargedBytes;
+    this.#chargedBytes = rows.byteLength;
     this.#marks.endTurn();
   }
 
@@ -168,8 +184,11 @@ export class ShardGathering implements Gathering {
   onTick(): void {
     this.#ticks += 1;
     if (this.#ticks % SHRINK_TICKS !== 0) return;
-    this.#rows.shrink();
-    if (this.#order.chosen.length > PIECE_ROWS) this.#order = new DeliveryOrder();
+    const rows = this.#rows;
+    rows.shrink(Math.max(this.#sizeMax, rows.size), Math.max(this.#filledMax, rows.filled));
+    if (this.#order.chosen.length > 2 * rows.serials.length) this.#order = new DeliveryOrder();
+    this.#sizeMax = 0;
+    this.#filledMax = 0;
   }
 
   /** Whether a run that need not wait for its connection is delivered in this turn. Many writes would hold up the rest of its output. */
@@ -179,16 +198,29 @@ export class ShardGathering implements Gathering {
     return true;
   }
 
-  /** @param from is the shard that OWN_FRONT means in the row. */
-  #keep(source: PushRows, sourceAt: number, from: Front, plan: Plan, { session }: RunView): void {
+  /** @param from is the shard that OWN_FRONT means in the rows. */
+  #keep(source: PushRows, first: number, end: number, from: Front, plan: Plan): void {
+    const { peers } = this.#context;
     const rows = this.#rows;
-    if (rows.size === 0) this.#planVersion = this.#context.plans.version;
-    const at = rows.add(source, sourceAt, plan, session);
+    const view = this.#view;
+    let row = rows.size;
+    rows.add(source, first, end, plan);
     const { words } = rows;
-    if (words[at + PUSH_FRONT] === OWN_FRONT) words[at + PUSH_FRONT] = from;
-    if ((words[at + RUN_FLAGS] & FLAG_FOLLOWS) === 0) return;
-    this.#followsSerial = rows.serialLast;
-    this.#marks.want(words[at + PUSH_FRONT], longAt(words, at + RUN_ORDER));
+    for (let sourceAt = first; sourceAt < end; sourceAt += RUN_WORDS, row += 1) {
+      const at = row * RUN_WORDS;
+      const front = words[at + PUSH_FRONT] === OWN_FRONT ? from : words[at + PUSH_FRONT];
+      words[at + PUSH_FRONT] = front;
+      if (front === peers.self) {
+        view.session = null;
+        view.orderUs = longAt(words, at + RUN_ORDER);
+        source.loadPublisher(sourceAt, view);
+        rows.sessions[row] = view.session;
+      }
+      if ((words[at + RUN_FLAGS] & FLAG_FOLLOWS) === 0) continue;
+      this.#followsSerial = rows.serials[row];
+      this.#marks.want(front, longAt(words, at + RUN_ORDER));
+    }
+    view.session = null;
   }
 
   readonly #isReady = (at: number): boolean => {
@@ -205,71 +237,50 @@ export class ShardGathering implements Gathering {
     if (!isInOrder) this.#marks.refresh();
     if (this.#blockedAt >= 0 && !isReady(this.#blockedAt)) return;
     const order = this.#order;
-    const count = isInOrder ? order.keep(size) : order.choose(rows, size, isReady);
+    const count = isInOrder ? order.keep(size) : order.choose(rows, isReady);
     const blocked = count === size ? -1 : rows.serials[order.blocked];
-    if (this.#overtaken.length !== order.chosen.length) this.#overtaken = new Float64Array(order.chosen.length);
-    this.#overtaken.fill(Number.POSITIVE_INFINITY, 0, size);
-    if (!isInOrder) this.#findOvertaken(count, size);
-    this.#isFlushing = true;
+    this.#sizeMax = Math.max(this.#sizeMax, size);
+    this.#filledMax = Math.max(this.#filledMax, rows.filled);
     if (count > 0) this.#pause.onDelivery();
+    groupByReceivers(rows, order.chosen, count);
+    this.#isFlushing = true;
     for (let start = 0; start < count;) start += this.#deliverPiece(start, count);
     this.#isFlushing = false;
+    if (this.#endedAmong.size > 0) this.#endedAmong.clear();
     rows.remove(order.isChosen, size);
     this.#blockedAt = blocked < 0 ? -1 : rows.serials.indexOf(blocked) * RUN_WORDS;
     if (this.#waiters.length > 0) this.#releaseWaiters();
   }
 
-  /** Notes for each chosen row the first row of its log group that it overtakes. */
-  #findOvertaken(count: number, size: number): void {
-    const { chosen, isChosen } = this.#order;
-    this.#firstOfGroup.clear();
-    for (let row = 0; row < size && count < size; row += 1) if (isChosen[row] === 0) this.#noteOvertaken(row);
-    for (let place = count - 1; place >= 0; place -= 1) this.#noteOvertaken(chosen[place]);
-  }
-
-  /** Rows are noted from the last to be delivered. Those that came later and matter to a cursor have higher sequences than the first. */
-  #noteOvertaken(row: number): void {
-    const { words } = this.#rows;
-    const group = words[row * RUN_WORDS + PUSH_LOG_GROUP];
-    const first = this.#firstOfGroup.get(group);
-    if (first === undefined || first > row) this.#firstOfGroup.set(group, row);
-    else this.#overtaken[row] = longAt(words, first * RUN_WORDS + PUSH_SEQUENCE);
-  }
-
   /** Stages the next chosen rows side by side, so that those with the same receivers leave as one block. @returns their number. */
   #deliverPiece(start: number, end: number): number {
-    const { deliveries, plans, tenants, publishes } = this.#context;
+    const { deliveries, publishes } = this.#context;
     const rows = this.#rows;
     const piece = this.#piece;
     const { words } = piece;
-    const { chosen } = this.#order;
+    const { words: source, bytes, stretches } = rows;
+    const { chosen, overtaken } = this.#order;
     let count = 0;
     let length = 0;
     for (; start + count < end && count < PIECE_ROWS && length < PIECE_BYTES; count += 1)
-      length += rows.words[chosen[start + count] * RUN_WORDS + RUN_LENGTH];
+      length += source[chosen[start + count] * RUN_WORDS + RUN_LENGTH];
     const slab = publishes.staging.reserve(length);
     const slabWords = wordsOf(slab.bytes);
     for (let place = 0, offset = publishes.staging.offset; place < count; place += 1) {
       const from = chosen[start + place] * RUN_WORDS;
       const at = place * RUN_WORDS;
-      for (let word = 1; word < RUN_WORDS; word += 1) words[at + word] = rows.words[from + word];
+      for (let word = 1; word < RUN_WORDS; word += 1) words[at + word] = source[from + word];
       words[at + RUN_OFFSET] = offset;
-      this.#copier.copy(slab.bytes, slabWords, offset, rows.bytes, rows.words[from + RUN_OFFSET], words[at + RUN_LENGTH]);
+      this.#copier.copy(slab.bytes, slabWords, offset, bytes, source[from + RUN_OFFSET], words[at + RUN_LENGTH]);
       offset += words[at + RUN_LENGTH];
-      (piece.overtaken as Float64Array)[place] = this.#overtaken[chosen[start + place]];
+      this.#overtaken[place] = overtaken[chosen[start + place]];
     }
     piece.bytes = slab.bytes;
     piece.space = slab.space;
     this.#pieceStart = start;
     const wasOpen = deliveries.isOpen;
     deliveries.open();
-    for (let place = 0; place < count; place += 1) {
-      const at = place * RUN_WORDS;
-      const tenant = plans.version === this.#planVersion ? null : tenants.ofNumber(words[at + RUN_TENANT]);
-      const known = plans.version === this.#planVersion ? rows.plans[chosen[start + place]] : null;
-      const plan = tenant === null ? known : plans.ofFrame(tenant, slab.bytes, words[at + RUN_OFFSET]);
-      if (plan !== null) deliveries.addRow(plan.fanOuts, piece, at);
-    }
+    for (let place = 0; place < count; place += 1) this.#deliverRow(place * RUN_WORDS, stretches[chosen[start + place]]);
     if (wasOpen) deliveries.flush();
     else deliveries.close();
     piece.forgetFrames();
@@ -277,13 +288,38 @@ export class ShardGathering implements Gathering {
     return count;
   }
 
-  #releaseWaiters(): void {
-    const rows = this.#rows;
-    const first = rows.size === 0 ? Number.POSITIVE_INFINITY : rows.serials[0];
-    const waiters = this.#waiters;
-    this.#waiters = waiters.filter(({ serial }) => serial >= first);
-    for (const { serial, done } of waiters) if (serial < first) this.#context.later(done);
+  #deliverRow(at: number, stretch: number): void {
+    const { deliveries, counts } = this.#context;
+    const piece = this.#piece;
+    const known = this.#rows.plans[stretch];
+    // A plan that was dropped has no receivers. One that only lacks a newer filter is still right, because the run came before that.
+    const plan = known.receiverCount > 0 ? known : this.#planOf(at);
+    const earlier = this.#rows.receivers[stretch];
+    if (plan?.receivers !== earlier)
+      counts[DROP.sessionEnded] += piece.words[at + RUN_COUNT] * this.#endedAmong.getOrInsertComputed(earlier, countEnded);
+    if (plan !== null) deliveries.addRow(plan.fanOuts, piece, at);
   }
+
+  /** Null if the tenant of the row has been deleted. */
+  #planOf(at: number): Plan | null {
+    const { plans, tenants } = this.#context;
+    const { words, bytes } = this.#piece;
+    const tenant = tenants.ofNumber(words[at + RUN_TENANT]);
+    return tenant && plans.ofFrame(tenant, bytes, words[at + RUN_OFFSET]);
+  }
+
+  #releaseWaiters(): void {
+    const waiters = this.#waiters;
+    this.#waiters = waiters.filter(({ serial }) => !this.hasDelivered(serial));
+    for (const { serial, done } of waiters) if (this.hasDelivered(serial)) this.#context.later(done);
+  }
+}
+
+/** Counts the clean sessions that have ended. The leftovers of a persistent one are counted from the log. */
+function countEnded(lists: Plan['receivers']): number {
+  let ended = 0;
+  for (const list of lists) for (const { subscriber } of list) if (subscriber.state === 'ended' && subscriber.durable === null) ended += 1;
+  return ended;
 }
 
 /** The levels of a routing filter before its first wildcard, as its topics begin. */

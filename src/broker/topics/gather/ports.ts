@@ -16,8 +16,10 @@ export interface Gathering {
   readonly dueInMs: number;
   /** Takes the run in `context.run`. */
   add(tenant: Tenant, plan: Plan): void;
-  /** Takes the run of a push row that the shard `from` has made. The row must stay as it is until `Deliveries.close`. */
-  addRow(plan: Plan, rows: PushRows, at: number, from: Front): void;
+  /** Takes the push rows from word `first` to word `end`, which the shard `from` has made. They must stay until `Deliveries.close`. */
+  addRows(plan: Plan, rows: PushRows, first: number, end: number, from: Front): void;
+  /** Whether no run with this serial or a lower one waits. */
+  hasDelivered(serial: number): boolean;
   /** Returns the sequence of the first waiting run of each log group. */
   firstSequences(): ReadonlyMap<GroupId, Sequence>;
   /** Calls back when the runs that wait now have been delivered, which may be at once. */
@@ -31,7 +33,7 @@ export interface Gathering {
   beginTurn(): void;
   /** It may deliver runs, so it comes before the sessions are saved. */
   endTurn(): void;
-  /** Call it when the transport has written the output of a turn that was only a `flush`. */
+  /** Call it when the transport has written the output of a turn. Without it, the time of the writes is estimated. */
   onWritten(): void;
   onTick(): void;
 }

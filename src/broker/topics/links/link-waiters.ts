@@ -7,20 +7,10 @@ import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
 import type { LinkThrottle } from './run-ports.js';
 
-const WAIT_TICKS_MAX = 2;
-
-interface Wait {
-  readonly shard: ShardId;
-  readonly dueTick: number;
-  readonly done: () => void;
-}
-
-/** The publishers that are not read, and the answers that are not sent, while the link to another shard is congested. */
+/** The publishers that are not read while the link to another shard is congested. */
 export class LinkWaiters implements LinkThrottle {
   readonly #context: ShardContext;
   readonly #byShard = new Map<ShardId, ConnectionId[]>();
-  #waits: Wait[] = [];
-  #tick = 0;
 
   constructor(context: ShardContext) {
     this.#context = context;
@@ -36,24 +26,8 @@ export class LinkWaiters implements LinkThrottle {
     pause(this.#context, connection);
   }
 
-  whenRelieved(shard: ShardId, done: () => void): void {
-    this.#waits.push({ shard, dueTick: this.#tick + WAIT_TICKS_MAX, done });
-  }
-
-  onTick(): void {
-    this.#tick += 1;
-    if (this.#waits.length > 0) this.#endWaits(({ dueTick }) => dueTick <= this.#tick);
-  }
-
-  #endWaits(isOver: (wait: Wait) => boolean): void {
-    const waits = this.#waits;
-    this.#waits = waits.filter((wait) => !isOver(wait));
-    for (const wait of waits) if (isOver(wait)) wait.done();
-  }
-
   /** The link moves again. */
   release(shard: ShardId): void {
-    this.#endWaits((wait) => wait.shard === shard);
     const waiters = this.#byShard.get(shard) ?? [];
     this.#byShard.delete(shard);
     for (const id of waiters) {

@@ -3,6 +3,7 @@ import type { ShardId } from '../../core/model.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { Appended } from '../publish/appended.js';
 import type { LoggedRun } from '../publish/logged-run.js';
+import type { WaitingPage } from '../publish/waiting-runs.js';
 
 /** The way of runs into the log groups that other shards lead. */
 export interface AppendLink {
@@ -16,8 +17,18 @@ export interface AppendLink {
 /** Holds publishers back while the link to a shard is congested. */
 export interface LinkThrottle {
   hold(connection: TopicConnection, shard: ShardId): void;
-  /** Calls back when the link moves again, but after two ticks at the latest: a shard that hangs must not stop all answers. */
-  whenRelieved(shard: ShardId, done: () => void): void;
   release(shard: ShardId): void;
+}
+
+/** Delays the answers to committed runs while the shards of their subscribers are behind. */
+export interface AnswerThrottle {
+  /** Gives WAITS_FOR_SHARDS to the durable rows that have to wait. Call it when their pushes have left. */
+  onPushed(pages: readonly WaitingPage[]): void;
+  /** Answers a run that has passed a log group without a commit, once its push has left. `endTurn` sees to that. */
+  afterPassing(answer: () => void): void;
+  readonly hasPassingRuns: boolean;
+  endTurn(): void;
+  /** Ends the waits that are over. */
+  review(): void;
   onTick(): void;
 }

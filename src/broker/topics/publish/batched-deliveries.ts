@@ -26,6 +26,8 @@ export class BatchedDeliveries implements Deliveries {
   /** Views of the first `#loaded` rows. Only receivers that cannot take the whole batch need them. */
   readonly #views: RunView[] = [];
   #loaded = 0;
+  /** Null until a receiver with No Local asks. */
+  #publishers: Set<Session | null> | null = null;
   readonly #interrupted = new RunView();
   #fanOuts: readonly FanOut[] = NONE;
   isOpen = false;
@@ -116,6 +118,14 @@ export class BatchedDeliveries implements Deliveries {
     return views[index];
   }
 
+  isPublisher(session: Session): boolean {
+    if (this.#publishers === null) {
+      this.#publishers = new Set();
+      for (let at = this.from; at < this.to; at += RUN_WORDS) this.#publishers.add(this.viewOf(at).session);
+    }
+    return this.#publishers.has(session);
+  }
+
   eachRun(deliver: () => void): void {
     const { run } = this.#context;
     for (let at = this.from; at < this.to; at += RUN_WORDS) {
@@ -147,6 +157,7 @@ export class BatchedDeliveries implements Deliveries {
     this.from = at;
     this.to = at + RUN_WORDS;
     this.#loaded = 0;
+    this.#publishers = null;
   }
 
   /** Extends the batch by the next row, if its frames follow in memory and are alike. */

@@ -1,9 +1,7 @@
-import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { HISTOGRAM } from '../../../telemetry/metrics/histogram.js';
 import { PUBLISH_QOS_MASK } from '../../../wire/frame/constants.js';
-import type { Front } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
 import {
@@ -21,7 +19,7 @@ import { OWN_FRONT } from '../ports.js';
 import type { Plan } from '../routes/ports.js';
 import { APPENDED, type Appended } from './appended.js';
 import { drop, settleRun } from './settle.js';
-import { forwardBesidePlan, forwardRows, isLeftToQueues, pushedAmong, spread } from './spread.js';
+import { forwardBesidePlan, forwardRows, isLeftToQueues, spread } from './spread.js';
 import {
   IS_ANSWERED,
   IS_EARLY,
@@ -29,8 +27,8 @@ import {
   IS_ONCE,
   type PagePart,
   WAITS_FOR_COMMIT,
-  WAITS_FOR_LINK,
   WAITS_FOR_RETAINED,
+  WAITS_FOR_SHARDS,
   type WaitingPage,
 } from './waiting-runs.js';
 
@@ -46,8 +44,7 @@ export function onCommitted(context: ShardContext, commit: number): void {
   deliveries.close();
   // A publisher that has its acknowledgement may send a message that must not overtake these.
   context.runLinks.closeBatches?.();
-  const congested = context.runLinks.congested?.() ?? [];
-  if (congested.length > 0) for (const page of pages) awaitLinks(context, page, congested);
+  context.flow.answerWaits.onPushed(pages);
   for (const page of pages) endCommit(context, page, (part) => part.state === 'durable', APPENDED.durable);
   waiting.releaseFinished();
   const latencyMs = context.observers.commitTimes.take(commit);
@@ -86,9 +83,8 @@ function takeParts(
   return pages;
 }
 
-/** Delivers the durable rows of a page. Consecutive rows with the same plan go to the other shards in one piece. */
+/** Delivers the durable rows of a page. Consecutive rows with the same plan travel in one piece. */
 function deliverPage(context: ShardContext, page: WaitingPage): void {
-  const { gathering, peers } = context;
   const { rows, parts, partOf, states } = page;
   const { words } = rows;
   const hasTaps = context.observers.live?.hasTaps === true;
@@ -103,7 +99,7 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
     let isBatched = plan !== null && batch !== null && (states[row] & IS_LATE) === 0 && !hasTaps;
     if (plan !== null && plan.shared.length > 0) isBatched &&= hasQos(page, at) && isLeftToQueues(part.group, sequence, plan);
     if (open !== null && (plan !== open || !isBatched)) {
-      forwardRows(context, page, open, first, row);
+      deliverRows(context, page, open, first, row);
       open = null;
     }
     if (plan === null) continue;
@@ -114,33 +110,18 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
     }
     if (open === null) first = row;
     open = plan;
-    gathering.addRow(plan, rows, at, peers.self);
     if (plan.queues.length > 0 && hasQos(page, at))
       for (const queue of plan.queues) {
         queue.note(part.group, sequence, words[at + RUN_COUNT], words[at + RUN_PUBLISHER_HASH]);
         queue.noteFrames(part.group, sequence, words[at + RUN_COUNT], rows.bytes, words[at + RUN_OFFSET], versionAt(words, at));
       }
   }
-  if (open !== null) forwardRows(context, page, open, first, page.size);
+  if (open !== null) deliverRows(context, page, open, first, page.size);
 }
 
-/** Delays the answers to the durable rows whose pushes wait behind a full ring. Nothing else slows down the publishers of other fronts. */
-function awaitLinks(context: ShardContext, page: WaitingPage, congested: readonly Front[]): void {
-  const rows: number[] = [];
-  const links = new Set<Front>();
-  for (let row = 0; row < page.size; row += 1) {
-    const { state, tenant } = page.parts[page.partOf[row]];
-    if (state !== 'durable' || tenant === null) continue;
-    const full = pushedAmong(planOf(context, page, row), congested);
-    if (full.length === 0) continue;
-    page.states[row] |= WAITS_FOR_LINK;
-    rows.push(row);
-    for (const front of full) links.add(front);
-  }
-  const endWaits = (): void => {
-    for (const row of rows) endWait(context, page, row, WAITS_FOR_LINK);
-  };
-  askAll([...links], (front, settle) => context.flow.linkWaiters.whenRelieved(front, settle), endWaits);
+function deliverRows(context: ShardContext, page: WaitingPage, plan: Plan, first: number, end: number): void {
+  forwardRows(context, page, plan, first, end);
+  context.gathering.addRows(plan, page.rows, first * RUN_WORDS, end * RUN_WORDS, context.peers.self);
 }
 
 function hasQos({ rows }: WaitingPage, at: number): boolean {
@@ -148,7 +129,7 @@ function hasQos({ rows }: WaitingPage, at: number): boolean {
 }
 
 /** The plan of a row, as the subscriptions are now. */
-function planOf({ plans }: ShardContext, page: WaitingPage, row: number): Plan {
+export function planOf({ plans }: ShardContext, page: WaitingPage, row: number): Plan {
   const known = page.plans[row];
   if (known !== null && page.planVersion === plans.version) return known;
   const { tenant } = page.parts[page.partOf[row]];
@@ -186,7 +167,7 @@ function endCommit(context: ShardContext, page: WaitingPage, isMeant: (part: Pag
 /** Ends one wait of a row, and answers it if it waits for nothing else. @param wait 0 only answers a row that is early. */
 export function endWait(context: ShardContext, page: WaitingPage, row: number, wait: number): void {
   const state = page.states[row] & ~wait;
-  const waits = state & (WAITS_FOR_COMMIT | WAITS_FOR_RETAINED | WAITS_FOR_LINK);
+  const waits = state & (WAITS_FOR_COMMIT | WAITS_FOR_RETAINED | WAITS_FOR_SHARDS);
   const isDue = (state & IS_ANSWERED) === 0 && (waits === 0 || (waits === WAITS_FOR_COMMIT && (state & IS_EARLY) !== 0));
   const receipt = page.receipts[row];
   page.states[row] = isDue ? state | IS_ANSWERED : state;

@@ -164,7 +164,7 @@ export class GroupAppends implements RunAppends {
     view.follows = run.follows;
     loadLocalPublisher(view, receipt);
     spread(context, view.connection < 0 ? null : (receipt?.connection ?? null), tenant, plans.ofFrame(tenant, slab.bytes, offset));
-    this.#finishKept(run, APPENDED.durable);
+    context.flow.answerWaits.afterPassing(() => this.#finishKept(run, APPENDED.durable));
   }
 
   /** @param isRetained the run's last message is retained in the same entry. */

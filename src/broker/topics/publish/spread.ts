@@ -83,11 +83,6 @@ export function forwardRows(context: ShardContext, page: WaitingPage, { audience
   }
 }
 
-/** Returns those of some shards that get the runs of a plan. */
-export function pushedAmong({ audience }: Plan, shards: readonly ShardId[]): ShardId[] {
-  return shards.filter((shard) => audience.shards.includes(shard));
-}
-
 /** Shows the run in `context.run` to the operators who watch its topic. */
 export function tellTaps({ observers: { live }, run, nowMs }: ShardContext, tenant: Tenant): void {
   if (live === null || !live.hasTaps) return;

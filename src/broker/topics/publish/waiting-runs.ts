@@ -31,6 +31,9 @@ const PAGE_ROWS = 256;
 const SPARE_PAGES_MAX = 64;
 const HINTS = 64;
 
+/** From this mean length on, frames cost a shard more to write than to commit. */
+export const LONG_FRAME_BYTES: number = 16 * 1024;
+
 /** The bits of a row's state. A row is finished when it waits for nothing. */
 export const WAITS_FOR_COMMIT = 0x01;
 export const WAITS_FOR_RETAINED = 0x02;
@@ -41,8 +44,8 @@ export const IS_ANSWERED = 0x08;
 export const IS_LATE = 0x10;
 /** The run has QoS 2 and a persistent session, so it is not refused while the disk may have it. */
 export const IS_ONCE = 0x20;
-/** The run is committed, and its push waits behind a full ring (links/link-waiters.ts). */
-export const WAITS_FOR_LINK = 0x40;
+/** The run is committed, and the shards of its subscribers are behind (links/answer-waits.ts). */
+export const WAITS_FOR_SHARDS = 0x40;
 
 /** The rows of a page that share a record batch, and so become durable or are lost together. */
 export interface PagePart {
@@ -73,6 +76,7 @@ export class WaitingPage {
   slab: StagingSlab | null = null;
   size = 0;
   unfinished = 0;
+  hasLongFrames = false;
   /** The part that was used last, by the low bits of its log group. */
   readonly #hints = new Uint8Array(HINTS);
 
@@ -144,6 +148,7 @@ export class WaitingRuns {
     words[at + PUSH_SHARED_GROUP] = NO_GROUP;
     words[at + PUSH_SEQUENCE] = recordIndex;
     words[at + PUSH_SEQUENCE + 1] = 0;
+    page.hasLongFrames ||= run.length >= run.count * LONG_FRAME_BYTES;
     page.tickets[row] = run.ticket;
     page.receipts[row] = run.receipt;
     page.plans[row] = run.plan;
@@ -194,6 +199,7 @@ export class WaitingRuns {
     page.plans.fill(null, 0, page.size);
     page.parts.length = 0;
     page.size = 0;
+    page.hasLongFrames = false;
     if (this.#spare.length < SPARE_PAGES_MAX) this.#spare.push(page);
   }
 }

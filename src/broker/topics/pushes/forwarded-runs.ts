@@ -20,6 +20,7 @@ import {
 } from '../messages/run-rows.js';
 import type { RunView } from '../messages/run-view.js';
 import { NO_GROUP } from '../ports.js';
+import type { Plan } from '../routes/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { deliverToPersistent } from './deliver-missed.js';
 import type { LivePushes } from './live-pushes.js';
@@ -29,6 +30,10 @@ export class ForwardedRuns {
   readonly #context: ShardContext;
   readonly #pushes: LivePushes;
   readonly #rows = new PushRows(0);
+  /** The adjacent rows with one plan that have not been passed on yet, from word `#first` to word `#end`. */
+  #plan: Plan | null = null;
+  #first = 0;
+  #end = 0;
 
   constructor(context: ShardContext, pushes: LivePushes) {
     this.#context = context;
@@ -47,6 +52,7 @@ export class ForwardedRuns {
     deliveries.open();
     for (let at = first; at < end; at += RUN_WORDS) {
       if (words[at + PUSH_SHARED_GROUP] !== NO_GROUP) {
+        this.#endStretch(from);
         this.#deliverToMember(from, at);
         continue;
       }
@@ -55,15 +61,26 @@ export class ForwardedRuns {
       if (tenant?.number !== words[at + RUN_TENANT]) tenant = tenants.ofNumber(words[at + RUN_TENANT]);
       if (tenant === null) continue; // No client of that tenant was ever here.
       const plan = plans.ofFrame(tenant, bytes, offset);
-      if (this.#pushes.admit(tenant, rows, at)) gathering.addRow(plan, rows, at, from);
-      else {
+      const isAdmitted = this.#pushes.admit(tenant, rows, at);
+      if (!isAdmitted || plan !== this.#plan || at !== this.#end) this.#endStretch(from);
+      if (isAdmitted) {
+        if (this.#plan === null) this.#first = at;
+        this.#plan = plan;
+        this.#end = at + RUN_WORDS;
+      } else {
         gathering.flushAll();
         rows.load(at, context.run);
         deliverToPersistent(context, plan);
       }
     }
+    this.#endStretch(from);
     deliveries.close();
     rows.forget();
+  }
+
+  #endStretch(from: ShardId): void {
+    if (this.#plan !== null) this.#context.gathering.addRows(this.#plan, this.#rows, this.#first, this.#end, from);
+    this.#plan = null;
   }
 
   #deliverToMember(from: ShardId, at: number): void {

@@ -47,7 +47,7 @@ export class RetainedDelivery implements OpenRetained<Session> {
   #numberLast = 0;
   /** For each filter, the last live message before it was subscribed. */
   readonly #since = new Map<string, number>();
-  /** For each new filter, the last run that the shard had gathered before it. Null if there were none. */
+  /** Maps each new filter to the serial of the last run that was gathered before it. It is null if no run was waiting. */
   #gatheredBefore: Map<string, number> | null = null;
   /** The runs of retained messages that may still be queued or in flight, oldest first. */
   readonly #runs = new Set<StoredRun>();

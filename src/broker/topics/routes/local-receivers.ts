@@ -6,7 +6,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { needsGuard } from './fan-outs.js';
 import { joinLists, overlaps } from './overlaps.js';
-import type { SplitPlan } from './ports.js';
+import type { Plan, SplitPlan } from './ports.js';
 import { isClean, ReceiverList } from './receiver-list.js';
 import { mergeReceivers } from './subscription.js';
 
@@ -48,6 +48,7 @@ export abstract class LocalReceivers {
   hasNoLocal = false;
   /** The plans and joins that refer to this object. */
   users = 0;
+  #receivers: Plan['receivers'] | null = null;
   #split: SplitPlan | null = null;
   /** The joins that have these receivers as their base and add one filter. */
   #joins: Map<FilterReceivers, JoinedReceivers> | null = null;
@@ -57,6 +58,11 @@ export abstract class LocalReceivers {
   /** Each session is in one of the lists. There are none while the receivers are outdated. */
   abstract get lists(): readonly ReceiverList[];
   abstract get filters(): readonly FilterReceivers[];
+
+  get receivers(): Plan['receivers'] {
+    this.#receivers ??= this.lists.map(({ receivers }) => receivers);
+    return this.#receivers;
+  }
 
   /** The caller has loaded all filters for this version of the access rules. */
   compile({ context }: ReceiverHost, rightsVersion: number): void {
@@ -124,6 +130,7 @@ export abstract class LocalReceivers {
     this.#dependents = null;
     this.rightsVersion = UNCHECKED;
     this.fanOuts = NONE;
+    this.#receivers = null;
     this.#split = null;
     if (dependents instanceof Set) for (const join of dependents) join.outdate(host);
     else dependents?.outdate(host);

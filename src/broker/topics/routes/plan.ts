@@ -54,7 +54,7 @@ export class CompiledPlan implements Plan {
   }
 
   get receivers(): readonly (readonly Receiver<Session>[])[] {
-    return this.#current()?.lists.map(({ receivers }) => receivers) ?? NONE;
+    return this.#current()?.receivers ?? NONE;
   }
 
   get split(): SplitPlan {

@@ -18,7 +18,7 @@ export interface Plan {
    */
   readonly fanOuts: readonly FanOut[];
   readonly receiverCount: number;
-  /** The same receivers, in lists that plans share. Each session is in one list. */
+  /** The same receivers, in lists that plans share. Each session is in one list, and the array keeps its identity like `fanOuts`. */
   readonly receivers: readonly (readonly Receiver<Session>[])[];
   /** Each message goes to one member of each shared subscription. */
   readonly shared: readonly SharedMembers[];
@@ -84,6 +84,8 @@ export interface RunBatchView {
   readonly whole: RunView;
   /** Returns the run of a row. All callers get the same object, and so share its copy. */
   viewOf(at: number): RunView;
+  /** Whether the session has published one of the runs. */
+  isPublisher(session: Session): boolean;
   /** Puts each run into `context.run` in turn, and calls `deliver`. */
   eachRun(deliver: () => void): void;
   /** Puts the first of each publisher's consecutive runs into `context.run`, and calls `visit` with the number of all their messages. */

@@ -86,6 +86,8 @@ export class DurableSession {
   mayHaveReceived = true;
   /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
   downgraded: Set<string> | null = null;
+  /** The session may have pulled the gathered runs up to this serial (gather/ports.ts). */
+  pulledUpToSerial = 0;
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */
   coming: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[] = [];
   /** The groups that have been asked, and have not answered yet. */
@@ -143,8 +145,12 @@ export class DurableSession {
     return this.#isLive;
   }
 
-  /** The session has caught up in every group, so the limits of its queue no longer select among the waiting messages. */
-  becomeLive(): void {
+  /**
+   * The session has caught up in every group, so the limits of its queue no longer select among the waiting messages.
+   * @param serial that of the last run which its shard has gathered.
+   */
+  becomeLive(serial = 0): void {
+    this.pulledUpToSerial = serial;
     this.#isLive = true;
     this.room = null;
   }

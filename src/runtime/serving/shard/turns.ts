@@ -83,6 +83,7 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
+    engine.context.gathering.onWritten();
     this.#scheduleNext();
   }
 
@@ -101,6 +102,7 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
+    engine.context.gathering.onWritten();
     this.#scheduleNext();
     if (rings?.hasWork || (!this.#isScheduled && this.#doorbell?.sleep() === false)) this.#workSoon();
   }
@@ -122,6 +124,7 @@ export class Turns {
     links.flush();
     journal.flush();
     transport.submit();
+    engine.context.gathering.onWritten();
     this.#scheduleNext();
   }
 
@@ -160,10 +163,8 @@ export class Turns {
   #deliverGathered(): void {
     const { gathering } = this.#parts.engine.context;
     if (this.#isClosed) return;
-    if (gathering.dueInMs === 0) {
-      this.run(() => gathering.flush());
-      gathering.onWritten();
-    } else this.#scheduleNext();
+    if (gathering.dueInMs === 0) this.run(() => gathering.flush());
+    else this.#scheduleNext();
   }
 
   #workSoon(): void {

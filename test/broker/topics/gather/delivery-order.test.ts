@@ -30,7 +30,9 @@ function order(runs: readonly Run[], isReady = (_run: Run) => true): Run[] {
     setLong(rows.words, at + RUN_ORDER, stamp);
   }
   const ordering = new DeliveryOrder();
-  const count = ordering.choose(rows, runs.length, (at) => isReady(runs[at / RUN_WORDS]));
+  const count = ordering.choose({ ...rows, frameWords: new DataView(rows.bytes.buffer), size: runs.length }, (at) =>
+    isReady(runs[at / RUN_WORDS]),
+  );
   return Array.from(ordering.chosen.subarray(0, count), (row) => runs[row]);
 }
 

@@ -54,9 +54,10 @@ export class Machine {
     return this.#process.phase === 'serving' && this.#process.shards.supervisor.areAllServing && this.#disk.space === 'free';
   }
 
-  /** Connects a client to a random shard. */
-  dial(protocol: Protocol, endpoint: Endpoint): Link {
-    const wantedShard = this.#actor.scheduler.randomFor(`the shard of ${endpoint.client.name}`).below(this.#process.threads.length);
+  /** Connects a client to a shard, which is a random one unless it is given. */
+  dial(protocol: Protocol, endpoint: Endpoint, shard?: number): Link {
+    const wantedShard =
+      shard ?? this.#actor.scheduler.randomFor(`the shard of ${endpoint.client.name}`).below(this.#process.threads.length);
     const link = this.#process.dial(protocol, wantedShard, endpoint);
     if (link !== null) return link;
     const refusal = endpoint.client.after(REFUSAL_MS, () => endpoint.onClose());
