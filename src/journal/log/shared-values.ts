@@ -50,8 +50,8 @@ export class SharedValues {
   readonly #lane: LostCommits;
   /** The keys are checksums. The least recently used value comes first. */
   readonly #recent = new Map<number, SharedValue>();
-  /** The views that were interned. One that comes again, for another partition, is not read again. */
-  readonly #views = new WeakMap<Uint8Array, { readonly key: number; readonly id: number }>();
+  /** The views that were interned. One that comes again, for another partition, is neither read nor copied again. */
+  readonly #views = new WeakMap<Uint8Array, SharedValue>();
   #bytes = 0;
   #lastId = 0;
   #ticks = 0;
@@ -63,15 +63,16 @@ export class SharedValues {
   /** Finds an equal value, or copies the bytes. The same view must always have the same bytes. */
   intern(bytes: Uint8Array): SharedValue {
     const seen = this.#views.get(bytes);
-    const key = seen?.key ?? checksum(bytes, 0, bytes.length);
+    if (seen !== undefined) return seen;
+    const key = checksum(bytes, 0, bytes.length);
     let value = this.#recent.get(key);
     if (value !== undefined) this.#forget(key, value);
-    if (value === undefined || (value.id !== seen?.id && !value.bytes.equals(bytes))) {
+    if (value === undefined || !value.bytes.equals(bytes)) {
       this.#lastId = (this.#lastId + 1) >>> 0;
       value = new SharedValue(Buffer.from(bytes), this.#lastId, this.#lane);
       this.#shrink(RECENT_BYTES_MAX - bytes.length);
     }
-    if (value.id !== seen?.id) this.#views.set(bytes, { key, id: value.id });
+    this.#views.set(bytes, value);
     value.usedAtTick = this.#ticks;
     this.#recent.set(key, value);
     this.#bytes += bytes.length;

@@ -200,7 +200,7 @@ test('shared values: a segment has one copy, and after a split a rewrite keeps o
   await world.rig.journal.close();
 });
 
-test('shared values: a view that comes for many partitions is compared once, and is copied again after it was forgotten', (t) => {
+test('shared values: a view that comes for many partitions is compared once, and an idle value is forgotten', (t) => {
   const values = new SharedValues({ commitsLost: 0 });
   const first = values.intern(Buffer.alloc(VALUE_BYTES, 1));
   const equals = t.mock.method(first.bytes, 'equals');
@@ -208,7 +208,15 @@ test('shared values: a view that comes for many partitions is compared once, and
   for (let partition = 0; partition < PARTITIONS; partition += 1) assert.equal(values.intern(view), first);
   assert.equal(equals.mock.callCount(), 1);
   for (let tick = 0; tick < 20; tick += 1) values.onTick();
-  const again = values.intern(view);
+  const again = values.intern(Buffer.from(view));
   assert.notEqual(again, first);
   assert.deepEqual(again.bytes, view);
+});
+
+test('shared values: views that take turns are copied once each, although they exceed the memory for recent values', () => {
+  const values = new SharedValues({ commitsLost: 0 });
+  const views = [1, 2, 3].map((fill) => Buffer.alloc(12 * 2 ** 20, fill));
+  const copies = new Set();
+  for (let partition = 0; partition < 4; partition += 1) for (const view of views) copies.add(values.intern(view));
+  assert.equal(copies.size, views.length);
 });
