@@ -45,10 +45,16 @@ export class Publishes {
   }
 
   #apply([queue, messages, isShared]: QueueWrite, write: ArrivedWrite<BatchOutcome>): void {
-    if (!write.claim()) return;
     const group = this.#groupOf(write.log);
+    const found = group.find(queue);
+    // The dead letters of refused messages need room in the outbox, which comes soon unless that is stalled.
+    if (found?.buriesRefused === true && !group.mayBury && !this.#context.outbox.isStalled(write.log)) {
+      write.postpone();
+      return;
+    }
+    if (!write.claim()) return;
     const short = new ShortMessages(messages);
-    group.find(queue)?.appendShort(short);
+    found?.appendShort(short);
     const others = publishIn(this.#context, group, queue, unpackMessages(short.rest, isShared, write.values));
     const first = short.count > 0 || others.length === 0 ? 'stored' : others[0];
     if (others.some((outcome) => outcome !== first)) write.setOutcome(new Array<PublishOutcome>(short.count).fill('stored').concat(others));

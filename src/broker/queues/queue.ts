@@ -126,8 +126,8 @@ export class Queue {
 
   /** Whether `append` would refuse some of these messages without keeping a dead letter, although it may take them later. */
   lacksRoom(count: number, bytes: number): boolean {
-    const { overflow, deadLetters, bytesMax, lengthMax } = this.options;
-    if (lengthMax === 0 || overflow === 'drop-head' || (overflow === 'reject-publish-dlx' && deadLetters !== null)) return false;
+    const { overflow, bytesMax, lengthMax } = this.options;
+    if (lengthMax === 0 || overflow === 'drop-head' || this.buriesRefused) return false;
     const isTooLarge = count === 1 && bytes > (bytesMax ?? bytes);
     return !isTooLarge && this.#wouldExceed(this.#sum(({ length }) => length) + count, bytes);
   }
@@ -137,16 +137,27 @@ export class Queue {
     return this.#exceeds(length - this.#passing.length, addedBytes - this.#passingBytes);
   }
 
-  /** @param mayRefuse false: the message is taken although the queue is at its limit. */
-  append(message: QueueMessage, mayRefuse: boolean): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
+  /** Whether a message that the queue refuses becomes a dead letter. */
+  get buriesRefused(): boolean {
+    return this.options.overflow === 'reject-publish-dlx' && this.options.deadLetters !== null;
+  }
+
+  /**
+   * @param mayRefuse false: the message is taken although the queue is at its limit.
+   * @param mayBury is decided once for a batch, whose first dead letters may fill the outbox.
+   */
+  append(
+    message: QueueMessage,
+    mayRefuse: boolean,
+    mayBury: boolean = this.#host.mayBury,
+  ): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
     const host = this.#host;
     const { overflow, priorityMax, messageTtlMs } = this.options;
     const priority = Math.min(message.priority, priorityMax);
     const bytes = message.value.length;
     const waiting = overflow === 'drop-head' ? 0 : this.#sum(({ length }) => length);
     if (mayRefuse && overflow !== 'drop-head' && this.#wouldExceed(waiting + 1, bytes)) {
-      if (overflow === 'reject-publish-dlx' && this.options.deadLetters !== null && host.mayBury)
-        host.bury(this, message, priority, 'length', null);
+      if (this.buriesRefused && mayBury) host.bury(this, message, priority, 'length', null);
       return 'refused';
     }
     let level = this.levels.find(({ partition }) => partition.priority === priority);

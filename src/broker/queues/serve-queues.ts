@@ -119,15 +119,16 @@ export function serveQueues(context: ShardCore, routeDeadLetter: DeadLetterRoute
 
 export function publishIn(context: ShardCore, group: GroupQueues, name: string, messages: readonly QueueMessage[]): PublishOutcome[] {
   const queue = group.find(name);
-  const outcomes = messages.map((message) => publish(context, queue, message));
+  const { mayBury } = group;
+  const outcomes = messages.map((message) => publish(context, queue, message, mayBury));
   if (queue !== undefined) group.onAppended(queue);
   return outcomes;
 }
 
-function publish({ journal }: ShardCore, queue: Queue | undefined, message: QueueMessage): PublishOutcome {
+function publish({ journal }: ShardCore, queue: Queue | undefined, message: QueueMessage, mayBury: boolean): PublishOutcome {
   if (queue === undefined) return 'no-queue';
   if (sizeOf(message) > MESSAGE_BYTES_MAX) return 'too-large';
-  return journal.state === 'writable' ? queue.append(message, true) : 'no-room';
+  return journal.state === 'writable' ? queue.append(message, true, mayBury) : 'no-room';
 }
 
 function obey(group: GroupQueues, attached: Attached, command: Command, call: Call<CommandAnswer>): void {
