@@ -42,7 +42,9 @@ function refresh(context: ShardContext, session: Session): void {
   if (identity === null) return;
   const rights = context.access.rights.compile(identity);
   session.rights = rights;
-  session.isGuarded = !rights.isUnlimited && (isPartlyForbidden(context, session) || isReplayPartlyForbidden(session));
+  // A SUBSCRIBE that waits for an exclusive filter was checked under the earlier rules, and its filters are not known here.
+  const isClaiming = (session.claimedFilters?.length ?? 0) > 0;
+  session.isGuarded = !rights.isUnlimited && (isClaiming || isPartlyForbidden(context, session) || isReplayPartlyForbidden(session));
   if (session.isGuarded) dropForbiddenFromQueue(context, session);
 }
 

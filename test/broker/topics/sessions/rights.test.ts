@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
+import type { Session } from '../../../../src/broker/topics/clients/session.js';
+import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { PublishMemory } from '../../../../src/broker/topics/sessions/publish-memory.js';
+import { rightsOf } from '../../../../src/broker/topics/sessions/rights.js';
 
 test('rights: a topic is remembered for each way of publishing by itself', () => {
   const memory = new PublishMemory();
@@ -43,4 +46,16 @@ test('rights: what is remembered is what was noted last, whatever the order', ()
     memory.note(topic, generation, way, isAllowed);
     truth.set(`${topic} ${way}`, isAllowed);
   }
+});
+
+test('rights: a change of the rules keeps a session guarded while its SUBSCRIBE waits for an exclusive filter', () => {
+  const book = { version: 1, compile: () => ({ isUnlimited: false }) };
+  const context = { access: { rights: book }, broker: { subscriptionsOf: () => [] } } as unknown as ShardContext;
+  const session = { identity: {}, rightsVersion: 0, isGuarded: true, claimedFilters: ['lock'] } as unknown as Session;
+  rightsOf(context, session);
+  assert.equal(session.isGuarded, true);
+  session.claimedFilters = [];
+  book.version = 2;
+  rightsOf(context, session);
+  assert.equal(session.isGuarded, false);
 });
