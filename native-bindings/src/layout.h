@@ -55,7 +55,7 @@ namespace robust {
   X(COUNTER_CLOSED_FOR_OUTPUT, 11)                                                                                    \
   X(COUNTER_OUTPUT_MEMORY, 12)                                                                                        \
   X(COUNTER_JOINABLE_WRITES, 13)                                                                                      \
-  X(COUNTER_BACKLOG_WRITES, 14)                                                                                       \
+  X(COUNTER_BACKLOG_BYTES, 14)                                                                                        \
   X(COUNTER_PAYLOAD_MEMORY, 15)                                                                                       \
   X(COUNTERS_COUNT, 16)                                                                                               \
   X(TRAFFIC_MESSAGES_IN, 0)                                                                                            \

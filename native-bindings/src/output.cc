@@ -192,7 +192,7 @@ void Output::flushPending(Connection& connection, uint32_t readyCount) {
   while (connection.pending.length > 0 && !connection.isOutputDead) {
     uint32_t written = write(connection, pieces, store_.gather(connection.pending, pieces, backlogPiecesMax, bytesMax));
     if (written == 0) return;
-    counters_[COUNTER_BACKLOG_WRITES] += 1;
+    counters_[COUNTER_BACKLOG_BYTES] += written;
     store_.consume(connection.pending, written);
     subtractWaiting(connection, written);
     if (isPaced) return;

@@ -269,8 +269,8 @@ export const COUNTER = {
   outputMemory: 12,
   /** Writes with several PUBLISH frames, or with one that follows the last such write of its connection within `joinMs`. */
   joinableWrites: 13,
-  /** Writes of output that had to wait for an earlier turn's writes, or for its socket. */
-  backlogWrites: 14,
+  /** Written bytes that had to wait for an earlier turn's writes, or for their socket. */
+  backlogBytes: 14,
   /** The part of `outputMemory` that is in large payloads. */
   payloadMemory: 15,
 } as const;

@@ -108,7 +108,7 @@ export class LargePayloads {
       this.end(connection);
       if (connection.phase === 'closing') reactor.output.markDirty(connection);
     }
-    reactor.counters[COUNTER.backlogWrites] += 1;
+    reactor.counters[COUNTER.backlogBytes] += piece.length;
     connection.carrier?.write(piece);
     reactor.onWaiting(connection);
     return piece.length;

@@ -158,6 +158,19 @@ scene('the messages that are held when a clean session ends are counted', async 
   assert.equal(stage.history.counters[0].metrics[SUBSCRIBER].counts[DROP.sessionEnded], others.length);
 });
 
+scene('its own held messages are not counted when a No Local client leaves', async (stage, publisher, witness) => {
+  const others = await stage.otherTopics(publisher, witness);
+  const talker = await stage.connect('talker', SUBSCRIBER);
+  talker.subscribe('t/#', true);
+  await stage.sleep(100);
+  stage.publishBesideStall(talker, 500, behindStalled(others));
+  await stage.sleep(100);
+  talker.link.close();
+  await stage.sleep(1000);
+  assert.deepEqual(witness.topics, behindStalled(others));
+  assert.equal(stage.history.counters[0].metrics[SUBSCRIBER].counts[DROP.sessionEnded], 0);
+});
+
 scene('a new subscription does not get the messages that were held before it', async (stage, publisher, witness) => {
   const others = await stage.otherTopics(publisher, witness);
   const late = await stage.connect('late', SUBSCRIBER);

@@ -253,7 +253,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     replace: 'true',
     faults: ['pause-shard'],
     finding: 'within one connection',
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'a cursor passes an overtaken run',

@@ -21,7 +21,10 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 /** Nothing is kept for them any more. */
 export function dropDowngraded(context: ShardContext, session: Session, durable: DurableSession): void {
   // The session may have pulled runs that this shard is still gathering. Without its cursors it would get them again.
-  if (session.slot >= 0 && !context.gathering.hasDelivered(durable.pulledUpToSerial)) return;
+  if (session.slot >= 0 && !context.gathering.hasDelivered(durable.pulledUpToSerial)) {
+    if (durable.downgraded !== null) context.gathering.afterGathered(() => session.drain());
+    return;
+  }
   for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
   if (durable.downgraded !== null) context.plans.onSessionChanged(session);
   durable.forgetDowngraded();

@@ -2,9 +2,12 @@ import { ShortCopier, wordsOf } from '../../../base/short-copier.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
+import { topicOfFrame } from '../../../wire/frame/frame.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
+import type { Receiver } from '../../core/model.js';
 import type { Front } from '../../core/peers/ports.js';
 import type { Receipts } from '../clients/receipts.js';
+import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { PushRows } from '../messages/push-rows.js';
 import {
@@ -56,8 +59,8 @@ export class ShardGathering implements Gathering {
   #pieceStart = 0;
   readonly #copier = new ShortCopier();
   readonly #overtaken = new Float64Array(PIECE_ROWS);
-  /** The answers of `countEnded` during a flush. */
-  readonly #endedAmong = new Map<Plan['receivers'], number>();
+  /** The answers of `endedAmong` during a flush. */
+  readonly #endedAmong = new Map<Plan['receivers'], readonly Receiver<Session>[]>();
   readonly #single = new PushRows(1);
   readonly #view = new RunView();
   /** The serial of the last row with FLAG_FOLLOWS. */
@@ -172,8 +175,7 @@ export class ShardGathering implements Gathering {
     if (rows.byteLength > Math.min(BYTES_MAX, backlogs.bytesMax * BUDGET_SHARE)) this.flushAll();
     else if (rows.size > 0 && this.#followsSerial >= rows.serials[0]) this.#marks.refresh();
     else if (rows.filled >= ENOUGH_BYTES) this.flush();
-    backlogs.usedBytes += rows.byteLength - this.#chargedBytes;
-    this.#chargedBytes = rows.byteLength;
+    this.#charge(rows.byteLength);
     this.#marks.endTurn();
   }
 
@@ -189,6 +191,11 @@ export class ShardGathering implements Gathering {
     if (this.#order.chosen.length > 2 * rows.serials.length) this.#order = new DeliveryOrder();
     this.#sizeMax = 0;
     this.#filledMax = 0;
+  }
+
+  #charge(bytes: number): void {
+    this.#context.flow.overload.backlogs.usedBytes += bytes - this.#chargedBytes;
+    this.#chargedBytes = bytes;
   }
 
   /** Whether a run that need not wait for its connection is delivered in this turn. Many writes would hold up the rest of its output. */
@@ -243,6 +250,7 @@ export class ShardGathering implements Gathering {
     this.#filledMax = Math.max(this.#filledMax, rows.filled);
     if (count > 0) this.#pause.onDelivery();
     groupByReceivers(rows, order.chosen, count);
+    this.#charge(0); // The queues that get these runs are charged for them.
     this.#isFlushing = true;
     for (let start = 0; start < count;) start += this.#deliverPiece(start, count);
     this.#isFlushing = false;
@@ -289,15 +297,25 @@ export class ShardGathering implements Gathering {
   }
 
   #deliverRow(at: number, stretch: number): void {
-    const { deliveries, counts } = this.#context;
+    const { deliveries } = this.#context;
     const piece = this.#piece;
     const known = this.#rows.plans[stretch];
     // A plan that was dropped has no receivers. One that only lacks a newer filter is still right, because the run came before that.
     const plan = known.receiverCount > 0 ? known : this.#planOf(at);
     const earlier = this.#rows.receivers[stretch];
-    if (plan?.receivers !== earlier)
-      counts[DROP.sessionEnded] += piece.words[at + RUN_COUNT] * this.#endedAmong.getOrInsertComputed(earlier, countEnded);
+    if (plan?.receivers !== earlier) this.#countLost(at, this.#endedAmong.getOrInsertComputed(earlier, endedAmong));
     if (plan !== null) deliveries.addRow(plan.fanOuts, piece, at);
+  }
+
+  /** Counts the messages of a row as dropped for each of these receivers that was to get them. */
+  #countLost(at: number, ended: readonly Receiver<Session>[]): void {
+    const { words, bytes } = this.#piece;
+    const publisher = this.#rows.sessions[this.#order.chosen[this.#pieceStart + at / RUN_WORDS]];
+    for (const { subscriber, noLocal } of ended) {
+      if (noLocal && subscriber === publisher) continue;
+      if (subscriber.isGuarded && !subscriber.rights.mayReceive(topicOfFrame(bytes, words[at + RUN_OFFSET]))) continue;
+      this.#context.counts[DROP.sessionEnded] += words[at + RUN_COUNT];
+    }
   }
 
   /** Null if the tenant of the row has been deleted. */
@@ -315,11 +333,9 @@ export class ShardGathering implements Gathering {
   }
 }
 
-/** Counts the clean sessions that have ended. The leftovers of a persistent one are counted from the log. */
-function countEnded(lists: Plan['receivers']): number {
-  let ended = 0;
-  for (const list of lists) for (const { subscriber } of list) if (subscriber.state === 'ended' && subscriber.durable === null) ended += 1;
-  return ended;
+/** The clean sessions that have ended. The leftovers of a persistent one are counted from the log. */
+function endedAmong(lists: Plan['receivers']): Receiver<Session>[] {
+  return lists.flatMap((list) => list.filter(({ subscriber }) => subscriber.state === 'ended' && subscriber.durable === null));
 }
 
 /** The levels of a routing filter before its first wildcard, as its topics begin. */

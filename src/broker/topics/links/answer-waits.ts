@@ -1,19 +1,22 @@
 import { runTask, type Task } from '../../../base/task.js';
-import { COUNTER } from '../../../transport/ports.js';
+import { COUNTER, OUTPUT_RULES } from '../../../transport/ports.js';
 import type { ShardId } from '../../core/model.js';
 import type { FrontKind } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { RUN_COUNT, RUN_LENGTH, RUN_WORDS } from '../messages/run-rows.js';
 import { endWait, planOf } from '../publish/committed-runs.js';
 import { LONG_FRAME_BYTES, WAITS_FOR_SHARDS, type WaitingPage } from '../publish/waiting-runs.js';
+import type { Plan } from '../routes/ports.js';
 import type { AnswerThrottle } from './run-ports.js';
 
 /** A shard that hangs must not stop the answers. */
 const WAIT_TICKS_MAX = 2;
 /** A shard is not asked again while it owes this many confirmations. */
 const UNCONFIRMED_MAX = 8;
+/** A turn that writes less of the backlog was limited by the clients, and not by its shard. */
+const BUSY_TURN_BYTES = OUTPUT_RULES.turnBytes / 4;
 
-/** A shard answers when it has taken the earlier pushes, and none of its sockets would take more of the output that waits. */
+/** A shard answers when it has taken the earlier pushes, and its sockets take little of the output that waits. */
 const CONFIRM_OUTPUT: FrontKind<null, true> = { name: 'confirm-output' };
 
 /** The requests for a confirmation that one shard was sent, and how many of them it has answered. */
@@ -45,8 +48,9 @@ export class AnswerWaits implements AnswerThrottle {
   readonly #confirmations = new Map<ShardId, Confirmations>();
   #waits: Wait[] = [];
   #tick = 0;
-  /** The answers to the runs that this turn has pushed without a commit. */
+  /** The answers to the runs that this turn has pushed without a commit, and the shards that each went to. */
   readonly #passing: (() => void)[] = [];
+  readonly #passingShards: (readonly ShardId[])[] = [];
   /** The confirmations that this shard owes. */
   readonly #unconfirmed: ((isWritten: true) => void)[] = [];
   #isConfirming = false;
@@ -73,22 +77,31 @@ export class AnswerWaits implements AnswerThrottle {
     return this.#passing.length > 0;
   }
 
-  afterPassing(answer: () => void): void {
-    if (this.#context.runLinks.congested === undefined) answer();
-    else this.#passing.push(answer);
+  afterPassing({ shards }: Plan['audience'], answer: () => void): void {
+    if (this.#context.runLinks.congested === undefined) {
+      answer();
+      return;
+    }
+    this.#passing.push(answer);
+    this.#passingShards.push(shards);
   }
 
   endTurn(): void {
     if (this.#passing.length === 0) return;
     const { runLinks } = this.#context;
     const answers = this.#passing.splice(0);
-    const done = (): void => {
-      for (const answer of answers) answer();
-    };
+    const shards = this.#passingShards.splice(0);
     runLinks.closeBatches?.();
     const congested = new Set(runLinks.congested?.());
-    if (congested.size === 0) done();
-    else this.#waits.push({ done, dueTick: this.#tick + WAIT_TICKS_MAX, congested, owed: new Map() });
+    const held: (() => void)[] = [];
+    for (const [at, answer] of answers.entries()) {
+      if (congested.size > 0 && shards[at].some((shard) => congested.has(shard))) held.push(answer);
+      else answer();
+    }
+    const done = (): void => {
+      for (const answer of held) answer();
+    };
+    if (held.length > 0) this.#waits.push({ done, dueTick: this.#tick + WAIT_TICKS_MAX, congested, owed: new Map() });
   }
 
   review(): void {
@@ -150,15 +163,16 @@ export class AnswerWaits implements AnswerThrottle {
     });
   }
 
-  /** The transport polls its sockets between two spare turns. If it has written no backlog meanwhile, the rest waits for the clients. */
+  /** The transport polls its sockets between two spare turns. If it has written little backlog meanwhile, the rest waits for the clients. */
   *#confirm(): Task {
     const { counters } = this.#context.transport;
     yield;
     while (this.#unconfirmed.length > 0) {
       const { length } = this.#unconfirmed;
-      const writes = counters[COUNTER.backlogWrites];
+      const written = counters[COUNTER.backlogBytes];
       yield;
-      if (counters[COUNTER.backlogWrites] === writes) for (const answer of this.#unconfirmed.splice(0, length)) answer(true);
+      if (counters[COUNTER.backlogBytes] - written < BUSY_TURN_BYTES)
+        for (const answer of this.#unconfirmed.splice(0, length)) answer(true);
     }
     this.#isConfirming = false;
   }

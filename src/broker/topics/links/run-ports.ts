@@ -4,6 +4,7 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { Appended } from '../publish/appended.js';
 import type { LoggedRun } from '../publish/logged-run.js';
 import type { WaitingPage } from '../publish/waiting-runs.js';
+import type { Plan } from '../routes/ports.js';
 
 /** The way of runs into the log groups that other shards lead. */
 export interface AppendLink {
@@ -25,7 +26,7 @@ export interface AnswerThrottle {
   /** Gives WAITS_FOR_SHARDS to the durable rows that have to wait. Call it when their pushes have left. */
   onPushed(pages: readonly WaitingPage[]): void;
   /** Answers a run that has passed a log group without a commit, once its push has left. `endTurn` sees to that. */
-  afterPassing(answer: () => void): void;
+  afterPassing(audience: Plan['audience'], answer: () => void): void;
   readonly hasPassingRuns: boolean;
   endTurn(): void;
   /** Ends the waits that are over. */

@@ -163,8 +163,9 @@ export class GroupAppends implements RunAppends {
     view.publisher = run.publisher;
     view.follows = run.follows;
     loadLocalPublisher(view, receipt);
-    spread(context, view.connection < 0 ? null : (receipt?.connection ?? null), tenant, plans.ofFrame(tenant, slab.bytes, offset));
-    context.flow.answerWaits.afterPassing(() => this.#finishKept(run, APPENDED.durable));
+    const plan = plans.ofFrame(tenant, slab.bytes, offset);
+    spread(context, view.connection < 0 ? null : (receipt?.connection ?? null), tenant, plan);
+    context.flow.answerWaits.afterPassing(plan.audience, () => this.#finishKept(run, APPENDED.durable));
   }
 
   /** @param isRetained the run's last message is retained in the same entry. */
