@@ -110,6 +110,7 @@ export async function qos2Workers(part: Part): Promise<void> {
   await burst(part, account, send, count);
   await actor.sleep(part.pick([300, 600]));
   leaving.leave();
+  await actor.sleep(100); // Until the broker sees the close, it may send this member the last message, which has no excuse.
   await part.calm();
   for (const reader of steady) await reader.connect();
   await part.drain(account, send);

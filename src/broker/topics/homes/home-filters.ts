@@ -93,6 +93,8 @@ export class HomeFilters {
     const { watches } = this.#parts;
     this.set(key, filters);
     this.onProgress(key, progress);
+    // A session without filters does not ask for its starts, so it would be restored again and again.
+    if (filters.length === 0 && this.#starts.has(key)) this.#setStarts(key, NO_STARTS);
     const wants = new Set(this.#filters.get(key)?.values());
     const ids = Array.from(wants, ({ id }) => id);
     if (this.#starts.has(key)) return null;

@@ -66,3 +66,16 @@ test('home filters: a filter with a shape that only a former leader has followed
   save();
   assert.equal(answers, 2);
 });
+
+test('home filters: a session that has given up its last filter falls asleep, although it has not taken its starts', () => {
+  let starts: unknown = POSITIONS;
+  const rows = {
+    read: () => ({ session: new Uint8Array(0) }),
+    startsOf: () => starts,
+    writeStarts: (_key: string, written: unknown) => (starts = written),
+  };
+  const filters = new HomeFilters({ rows, leads: { whenCommitted: () => {} } } as unknown as HomeFiltersParts);
+  filters.load('sleeper');
+  assert.deepEqual(filters.sleep('sleeper', [], new Uint8Array(0)), []);
+  assert.deepEqual(starts, []);
+});
