@@ -1,3 +1,4 @@
+import { topicOfFrame } from '../../../wire/frame/frame.js';
 import type { StoredRun } from '../messages/stored-run.js';
 
 /*
@@ -34,7 +35,8 @@ export class DeliveryMarks {
     this.#counts[at] = count;
     this.#publishedMs[at] = publishedMs;
     this.#sentMs[at] = sentMs;
-    this.#topics[at] = topic;
+    // Pooled memory may hold other frames when the acknowledgement comes.
+    this.#topics[at] = typeof topic === 'string' || topic.memory === undefined ? topic : topicOfFrame(topic.bytes, 0);
     this.#length += 1;
   }
 

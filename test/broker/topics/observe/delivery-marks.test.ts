@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { generate } from 'mqtt-packet';
 import { SeededRandom } from '../../../../src/base/random.js';
+import type { StoredRun } from '../../../../src/broker/topics/messages/stored-run.js';
 import { DeliveryMarks } from '../../../../src/broker/topics/observe/delivery-marks.js';
 import { type SlowSettings, SlowSubscriptions } from '../../../../src/broker/topics/observe/slow-subscriptions.js';
 import { BareSession } from '../sessions/bare-session.js';
@@ -102,4 +104,14 @@ test('slow subscriptions: what is below the threshold is not listed, the slowest
     slow.list(10).map(({ clientId }) => clientId),
     ['b'],
   );
+});
+
+test('delivery marks: the topic of a run in pooled memory is kept, although that memory is used again', () => {
+  const marks = new DeliveryMarks();
+  const bytes = generate({ cmd: 'publish', topic: 'meters/7', payload: 'x', qos: 0, dup: false, retain: false });
+  marks.note(1, 1, 0, 0, { bytes, memory: {} } as unknown as StoredRun);
+  bytes.fill(0xff);
+  const topics: unknown[] = [];
+  marks.acknowledge(1, (topic) => topics.push(topic));
+  assert.deepEqual(topics, ['meters/7']);
 });
