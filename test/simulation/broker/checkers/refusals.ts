@@ -14,8 +14,11 @@ const EXCUSES: readonly Fault[] = [
   ...NODE_FAULTS,
 ];
 
-/** A shard that is paused meanwhile learns of these only when it runs again. It also hands its lane over to a new node only then. */
-const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link', 'resize'];
+/**
+ * A shard that is paused meanwhile learns of these only when it runs again. Only then does it hand its lane over to a new node, or let a
+ * node that has started again reach that lane.
+ */
+const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link', 'resize', 'kill-node'];
 
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
 export function checkRefusals({ messages, faults }: History): Finding[] {
