@@ -3,6 +3,7 @@ import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { AMQP_DROP } from '../../telemetry/metrics/drops.js';
 import type { GroupRole } from '../core/leadership/ports.js';
+import { OUTBOX_BYTES_MAX } from '../core/outbox/group-outbox.js';
 import { readLater } from '../core/read-later.js';
 import type { ShardCore } from '../core/shard-core.js';
 import { isTurnSpent } from '../core/turn-budget.js';
@@ -26,6 +27,11 @@ const DROPS: Readonly<Record<DeadLetter['reason'], number>> = {
 };
 
 const QUEUES_MAX = 2 ** 15;
+/**
+ * A refused message is in no queue, so its dead letter cannot wait for room. It may overfill an outbox that is not stalled. Beyond the first
+ * size, further publishes wait. Beyond the second, which one batch for many targets can reach, the dead letters are dropped.
+ */
+const REFUSED_BYTES = { waiting: 2 * OUTBOX_BYTES_MAX, dropping: 4 * OUTBOX_BYTES_MAX } as const;
 /** Every so many ticks the queues that were active give back disk space and memory. */
 const TIDY_TICKS = 10;
 const ROUTE_RETRY_MS = 500;
@@ -81,6 +87,12 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   get mayBury(): boolean {
     return this.#context.outbox.hasRoom(this.#log);
+  }
+
+  /** Whether publishes that may cause `buryRefused` have to wait for the outbox. */
+  get delaysRefusals(): boolean {
+    const { outbox } = this.#context;
+    return outbox.bytesOf(this.#log) >= REFUSED_BYTES.waiting && !outbox.isStalled(this.#log);
   }
 
   get hasRoom(): boolean {
@@ -209,6 +221,13 @@ export class GroupQueues implements GroupRole, QueueHost {
     for (const { queue, message } of targets.queues)
       outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });
     return true;
+  }
+
+  buryRefused(source: Queue, record: QueueRecord, priority: number): void {
+    const { outbox, counts } = this.#context;
+    if (this.mayBury || (outbox.bytesOf(this.#log) < REFUSED_BYTES.dropping && !outbox.isStalled(this.#log)))
+      this.bury(source, record, priority, 'length', null);
+    else counts[DROPS.length] += 1;
   }
 
   send(queue: Queue, to: Attachment, batch: DeliveryBatch): void {

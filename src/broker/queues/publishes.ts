@@ -47,8 +47,7 @@ export class Publishes {
   #apply([queue, messages, isShared]: QueueWrite, write: ArrivedWrite<BatchOutcome>): void {
     const group = this.#groupOf(write.log);
     const found = group.find(queue);
-    // The dead letters of refused messages need room in the outbox, which comes soon unless that is stalled.
-    if (found?.buriesRefused === true && !group.mayBury && !this.#context.outbox.isStalled(write.log)) {
+    if (found?.buriesRefused === true && group.delaysRefusals) {
       write.postpone();
       return;
     }

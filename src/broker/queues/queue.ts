@@ -25,6 +25,7 @@ export interface QueueHost {
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
   bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): BuryOutcome;
+  buryRefused(queue: Queue, record: QueueRecord, priority: number): void;
   send(queue: Queue, to: Attachment, batch: DeliveryBatch): void;
   onLoss(queue: QueueName, why: string): void;
 }
@@ -142,22 +143,15 @@ export class Queue {
     return this.options.overflow === 'reject-publish-dlx' && this.options.deadLetters !== null;
   }
 
-  /**
-   * @param mayRefuse false: the message is taken although the queue is at its limit.
-   * @param mayBury is decided once for a batch, whose first dead letters may fill the outbox.
-   */
-  append(
-    message: QueueMessage,
-    mayRefuse: boolean,
-    mayBury: boolean = this.#host.mayBury,
-  ): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
+  /** @param mayRefuse false: the message is taken although the queue is at its limit. */
+  append(message: QueueMessage, mayRefuse: boolean): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
     const host = this.#host;
     const { overflow, priorityMax, messageTtlMs } = this.options;
     const priority = Math.min(message.priority, priorityMax);
     const bytes = message.value.length;
     const waiting = overflow === 'drop-head' ? 0 : this.#sum(({ length }) => length);
     if (mayRefuse && overflow !== 'drop-head' && this.#wouldExceed(waiting + 1, bytes)) {
-      if (this.buriesRefused && mayBury) host.bury(this, message, priority, 'length', null);
+      if (this.buriesRefused) host.buryRefused(this, message, priority);
       return 'refused';
     }
     let level = this.levels.find(({ partition }) => partition.priority === priority);

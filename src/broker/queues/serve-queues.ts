@@ -119,16 +119,15 @@ export function serveQueues(context: ShardCore, routeDeadLetter: DeadLetterRoute
 
 export function publishIn(context: ShardCore, group: GroupQueues, name: string, messages: readonly QueueMessage[]): PublishOutcome[] {
   const queue = group.find(name);
-  const { mayBury } = group;
-  const outcomes = messages.map((message) => publish(context, queue, message, mayBury));
+  const outcomes = messages.map((message) => publish(context, queue, message));
   if (queue !== undefined) group.onAppended(queue);
   return outcomes;
 }
 
-function publish({ journal }: ShardCore, queue: Queue | undefined, message: QueueMessage, mayBury: boolean): PublishOutcome {
+function publish({ journal }: ShardCore, queue: Queue | undefined, message: QueueMessage): PublishOutcome {
   if (queue === undefined) return 'no-queue';
   if (sizeOf(message) > MESSAGE_BYTES_MAX) return 'too-large';
-  return journal.state === 'writable' ? queue.append(message, true, mayBury) : 'no-room';
+  return journal.state === 'writable' ? queue.append(message, true) : 'no-room';
 }
 
 function obey(group: GroupQueues, attached: Attached, command: Command, call: Call<CommandAnswer>): void {

@@ -129,10 +129,10 @@ test('queues: every refused message becomes a dead letter, although they are mor
     await scene.declare('dead');
     await scene.declare('jobs', { ...TO_DEAD, lengthMax: 0, overflow: 'reject-publish-dlx' });
     const body = 'x'.repeat(5 * 2 ** 20);
-    const outcomes = await Promise.all([3, 3, 2].map((count) => scene.publish('jobs', ...new Array(count).fill(body))));
-    assert.deepEqual(outcomes.flat(), new Array(8).fill('refused'));
+    const outcomes = await Promise.all([3, 3, 3, 3, 3, 1].map((count) => scene.publish('jobs', ...new Array(count).fill(body))));
+    assert.deepEqual(outcomes.flat(), new Array(16).fill('refused'));
     await scene.sleep(2000);
-    assert.deepEqual(await scene.counts('dead'), [8, 8 * body.length, 0]);
+    assert.deepEqual(await scene.counts('dead'), [16, 16 * body.length, 0]);
   }));
 
 test('queues: a queue that refuses publishes at its limit gets guaranteed dead letters when it has room, and no others', () =>
