@@ -64,6 +64,13 @@ export class BatchView {
     this.inflatedBytesMax = inflatedBytesMax;
   }
 
+  /** A view of one batch. Unlike a view that is used again, it does not keep the batch's request in memory. @throws BatchError. */
+  static of(batch: Uint8Array): BatchView {
+    const view = new BatchView();
+    view.reset(batch, 0, batch.length);
+    return view;
+  }
+
   /** The batch that is exactly `bytes` from `from` to before `to`, and stays unchanged while it is read. @throws BatchError. */
   reset(bytes: Uint8Array, from: number, to: number): void {
     if (from < 0 || to > bytes.length || to - from < BATCH_HEAD_BYTES)

@@ -4,15 +4,12 @@ import { inflateRecords } from './inflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, LENGTH_EXCLUDES, readI16, writeI16, writeI32, writeI64 } from './layout.js';
 import { sealBatch } from './seal.js';
 
-const view = new BatchView();
-
 /**
  * The batch with its records compressed otherwise; itself, if they are so already.
  * @param level see deflate.ts. @throws BatchError, if they cannot be read.
  */
 export function recodeBatch(bytes: Uint8Array, codec: number, level: number | null = null): Uint8Array {
-  view.reset(bytes, 0, bytes.length);
-  if (view.codec === codec) return bytes;
+  if (BatchView.of(bytes).codec === codec) return bytes;
   return withRecords(bytes, codec, deflateRecords(codec, plainRecordsOf(bytes), level));
 }
 

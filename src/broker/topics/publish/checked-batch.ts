@@ -69,7 +69,6 @@ const BYTES_PER_RECORD = 4;
 const RECODED_IN_TURN_BYTES_MAX = 64 * 1024;
 const RETAIN: Buffer = Buffer.from(HEADER.retain);
 
-const view = new BatchView();
 /** The limits of the batch that is checked. Kafka's consumers get batches as they are stored, and would believe a forged origin. */
 const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = {
   ...BATCH_LIMITS,
@@ -109,7 +108,8 @@ export function checkBatch(bytes: Uint8Array, rules: BatchRules, nowMs: number):
   limits.allowsZstd = rules.allowsZstd;
   limits.timestampMsMin = hasAppendTime ? BATCH_LIMITS.timestampMsMin : Math.max(BATCH_LIMITS.timestampMsMin, nowMs - rules.behindMsMax);
   limits.timestampMsMax = hasAppendTime ? BATCH_LIMITS.timestampMsMax : nowMs + rules.aheadMsMax;
-  view.inflatedBytesMax = inflatedBytesMaxOf(rules);
+  // A view that outlived the call would keep the whole request in memory.
+  const view = new BatchView(inflatedBytesMaxOf(rules));
   view.recordsBytes = bytes;
   if (!hasAppendTime) clearAppendTime(bytes);
   let maxTimestampMs: number;
@@ -118,7 +118,7 @@ export function checkBatch(bytes: Uint8Array, rules: BatchRules, nowMs: number):
     if (view.baseOffset !== 0) throw new BatchError('bad-record', 'the base offset of a record batch must be 0');
   } catch (error) {
     if (!(error instanceof BatchError)) throw error;
-    return { fault: error.fault, why: error.message, records: error.records, inflatedBytes: inflatedBytesOfRefused(bytes, error) };
+    return { fault: error.fault, why: error.message, records: error.records, inflatedBytes: inflatedBytesOfRefused(view, bytes, error) };
   }
   const { recordCount, recordsBytes, codec } = view;
   const isCompressed = codec !== CODEC.none;
@@ -149,7 +149,7 @@ function inflatedBytesMaxOf({ compression, batchBytesMax }: BatchRules): number 
 }
 
 /** A codec that fails does not say how far it got, so the limit counts. */
-function inflatedBytesOfRefused(bytes: Uint8Array, { fault }: BatchError): number {
+function inflatedBytesOfRefused(view: BatchView, bytes: Uint8Array, { fault }: BatchError): number {
   if (view.recordsBytes !== bytes) return view.recordsBytes.length;
   const mayHaveInflated = fault === 'bad-record' || (fault === 'too-large' && bytes.length <= limits.batchBytesMax);
   return mayHaveInflated && (readI16(bytes, AT.attributes) & ATTRIBUTE.codec) !== CODEC.none ? view.inflatedBytesMax : 0;

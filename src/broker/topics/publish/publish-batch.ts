@@ -39,8 +39,6 @@ const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = {
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 const NO_ROOM: StoredBatch = { outcome: APPENDED.full, baseOffset: -1 };
 
-const view = new BatchView();
-
 export function serveBatches(context: ShardContext): RemoteBatches {
   openGate(context);
   const batches = new RemoteBatches(context, (request, { log }, done) => storeBatch(context, log, request, done));
@@ -93,15 +91,14 @@ function copyOf({ diverted, sentCount }: Sifted): Sifted {
 }
 
 /** The batch in `view`, with the length that it had before any record was diverted. */
-function asSent({ sifted }: BatchRequest): SentBatch {
+function asSent({ sifted }: BatchRequest, view: BatchView): SentBatch {
   if (sifted === undefined) return view;
   const { producerId, producerEpoch, baseSequence } = view;
   return { producerId, producerEpoch, baseSequence, lastOffsetDelta: sifted.sentCount - 1 };
 }
 
 function isIdempotent({ bytes }: BatchRequest): boolean {
-  view.reset(bytes, 0, bytes.length);
-  return view.producerId >= 0;
+  return BatchView.of(bytes).producerId >= 0;
 }
 
 /** At the leader of the batch's group. */
@@ -114,15 +111,14 @@ export function storeBatch(context: ShardContext, log: GroupLog, request: Arrive
 export function appendMadeBatch(context: ShardContext, log: GroupLog, request: BatchRequest): void {
   const { target, bytes } = request;
   const time = mayBeHeard(context, request) ? 'now' : 'never';
-  view.reset(bytes, 0, bytes.length);
-  append(context, request, log.partition(target.stream, target.partition, target.settings), time, () => {});
+  append(context, request, BatchView.of(bytes), log.partition(target.stream, target.partition, target.settings), time, () => {});
 }
 
 /** The batch waits in the line of a direct stream. It is judged after its upload, so a batch that is refused then is never referred to. */
 function hold(context: ShardContext, log: GroupLog, request: ArrivedBatch, done: Done): void {
   const { direct } = context.publishes;
   const { target } = request;
-  view.reset(request.bytes, 0, request.bytes.length);
+  const view = BatchView.of(request.bytes);
   if (view.producerId >= 0) expectSequence(log.partition(target.stream, target.partition, target.settings), view, context);
   if (!direct.hasRoom) {
     done(NO_ROOM);
@@ -151,7 +147,7 @@ function judge(context: ShardContext, log: GroupLog, request: ArrivedBatch, done
     return;
   }
   const partition = log.partition(target.stream, target.partition, target.settings);
-  view.reset(bytes, 0, bytes.length);
+  const view = BatchView.of(bytes);
   const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
   const time: HandOutTime = !concerns ? 'never' : view.isTransactional ? 'later' : 'now';
   const gate = gateOf(context);
@@ -163,24 +159,25 @@ function judge(context: ShardContext, log: GroupLog, request: ArrivedBatch, done
     else gate.wait(partition, time, () => judge(context, log, kept, done, true));
     return;
   }
-  const verdict = view.producerId >= 0 ? judgeProducer(partition, asSent(request), context.nowMs) : null;
+  const verdict = view.producerId >= 0 ? judgeProducer(partition, asSent(request, view), context.nowMs) : null;
   if (verdict?.kind === 'again') {
     answerRepeated(context, partition, view.producerId, verdict.baseOffset, done);
     return;
   }
-  const refusal = verdict !== null && verdict.kind !== 'next' ? verdict.kind : refusalOf(context, request, partition);
+  const refusal = verdict !== null && verdict.kind !== 'next' ? verdict.kind : refusalOf(context, request, view, partition);
   if (refusal !== null) done({ ...NOT_STORED, refusal });
   else if (isHeldUp) done(NO_ROOM);
   else if (request.uploaded !== undefined && !log.directUploads.isKept(request.uploaded)) done(NOT_STORED);
   else if (request.mayAppend?.() === false) done(NOT_STORED);
-  else if (request.sifted !== undefined) appendSifted(context, request, request.sifted, partition, time, done);
-  else append(context, request, partition, time, done);
+  else if (request.sifted !== undefined) appendSifted(context, request, view, request.sifted, partition, time, done);
+  else append(context, request, view, partition, time, done);
 }
 
 /** The valid records, the producer's sequence and the outbox messages with the diverted records are one entry. */
 function appendSifted(
   context: ShardContext,
   request: ArrivedBatch,
+  view: BatchView,
   { diverted }: Sifted,
   partition: PartitionLog,
   time: HandOutTime,
@@ -200,8 +197,8 @@ function appendSifted(
     open -= 1;
     if (open === 0) done(stored);
   };
-  if (request.recordCount > 0) append(context, request, partition, time, settleOne);
-  else if (view.producerId >= 0) noteProducer(partition, asSent(request), { baseOffset: -1 }, context);
+  if (request.recordCount > 0) append(context, request, view, partition, time, settleOne);
+  else if (view.producerId >= 0) noteProducer(partition, asSent(request, view), { baseOffset: -1 }, context);
   intake.divertFrom(log, request.tenant, diverted, () => settleOne());
   if (request.recordCount > 0) return;
   const onCommitted = (): void => settleOne({ outcome: APPENDED.durable, baseOffset: -1, logStart: partition.logStart });
@@ -220,7 +217,12 @@ function answerRepeated(context: ShardContext, partition: PartitionLog, producer
 }
 
 /** Why the batch in `view` is not taken, though its sequence is right. */
-function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: PartitionLog): NonNullable<StoredBatch['refusal']> | null {
+function refusalOf(
+  context: ShardContext,
+  { tenant }: BatchRequest,
+  view: BatchView,
+  partition: PartitionLog,
+): NonNullable<StoredBatch['refusal']> | null {
   const { producerId, isTransactional } = view;
   const open = producerId >= 0 ? partition.transactions.open.get(producerId) : undefined;
   if (isTransactional && open?.epoch !== view.producerEpoch) return 'no-transaction';
@@ -230,7 +232,14 @@ function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: P
 }
 
 /** Appends the batch in `view`. It is answered when it is durable, and the outbox knows the outcome of its copies and retained messages. */
-function append(context: ShardContext, request: ArrivedBatch, partition: PartitionLog, time: HandOutTime, done: Done): void {
+function append(
+  context: ShardContext,
+  request: ArrivedBatch,
+  view: BatchView,
+  partition: PartitionLog,
+  time: HandOutTime,
+  done: Done,
+): void {
   const { bytes, recordCount, maxTimestampMs, target, uploaded } = request;
   const { producerId, isTransactional } = view;
   const batch =
@@ -238,7 +247,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
       ? partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs)
       : partition.appendReference(uploaded, true);
   const { baseOffset } = batch;
-  if (producerId >= 0) noteProducer(partition, asSent(request), batch, context);
+  if (producerId >= 0) noteProducer(partition, asSent(request, view), batch, context);
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
   const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
   context.observers.commitTimes.note(batch.commit);
@@ -255,7 +264,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
     };
     if (isOrdinary) {
       gateOf(context).enter(recordCount);
-      view.reset(bytes, 0, bytes.length);
+      view.rewind();
       const handOut = new HandOut(context, partition.group.onDisk, request, awaitMore);
       handOut.addAppended(target, batch, view);
       handOut.end();
