@@ -16,9 +16,9 @@ const EXCUSES: readonly Fault[] = [
 
 /**
  * A shard that is paused meanwhile learns of these only when it runs again. Only then does it hand its lane over to a new node, or let a
- * node that has started again reach that lane.
+ * node whose link has ended reach that lane again.
  */
-const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link', 'resize', 'kill-node'];
+const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link', 'resize', 'kill-node', 'restart-node', 'cut'];
 
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
 export function checkRefusals({ messages, faults }: History): Finding[] {
