@@ -225,9 +225,8 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   buryRefused(source: Queue, record: QueueRecord, priority: number): void {
     const { outbox, counts } = this.#context;
-    if (this.mayBury || (outbox.bytesOf(this.#log) < REFUSED_BYTES.dropping && !outbox.isStalled(this.#log)))
-      this.bury(source, record, priority, 'length', null);
-    else counts[DROPS.length] += 1;
+    const hasRoom = this.mayBury || (outbox.bytesOf(this.#log) < REFUSED_BYTES.dropping && !outbox.isStalled(this.#log));
+    if (!hasRoom || this.bury(source, record, priority, 'length', null) !== true) counts[DROPS.length] += 1;
   }
 
   send(queue: Queue, to: Attachment, batch: DeliveryBatch): void {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MESSAGE_BYTES_MAX, QUEUE_DEFAULTS } from '../../../src/broker/queues/ports.js';
+import { AMQP_DROP } from '../../../src/telemetry/metrics/drops.js';
 import { messageOf } from './queue-engine.js';
 import { ACCEPT, FAIL, REJECT, RELEASE, Scene } from './scene.js';
 
@@ -133,6 +134,22 @@ test('queues: every refused message becomes a dead letter, although they are mor
     assert.deepEqual(outcomes.flat(), new Array(16).fill('refused'));
     await scene.sleep(2000);
     assert.deepEqual(await scene.counts('dead'), [16, 16 * body.length, 0]);
+  }));
+
+test('queues: the dead letter of a refused message is counted if it cannot be routed, or if the outbox is far too full', () =>
+  Scene.play(async (scene) => {
+    const engines = [0, 1, 2].map((shard) => scene.engineOf(shard));
+    const dropped = (): number => engines.reduce((sum, { context }) => sum + context.counts[AMQP_DROP.queueLimit], 0);
+    const targets = Array.from({ length: 13 }, (_, at) => `dead${at}`);
+    for (const name of targets) await scene.declare(name);
+    const deadLetters = { route: targets.join(','), isGuaranteed: false };
+    await scene.declare('jobs', { deadLetters, lengthMax: 0, overflow: 'reject-publish-dlx' });
+    assert.deepEqual(await scene.publish('jobs', 'x'.repeat(5 * 2 ** 20), 'too late'), ['refused', 'refused']);
+    await scene.sleep(2000);
+    assert.deepEqual([dropped(), await scene.counts('dead0')], [1, [1, 5 * 2 ** 20, 0]]);
+    for (const { queues } of engines) Object.assign(queues, { routeDeadLetter: () => null });
+    assert.deepEqual(await scene.publish('jobs', 'unrouted'), ['refused']);
+    assert.equal(dropped(), 2);
   }));
 
 test('queues: a queue that refuses publishes at its limit gets guaranteed dead letters when it has room, and no others', () =>
