@@ -22,8 +22,11 @@ const SHARING_MS_MAX = 120_000;
 /** The expected times of files that have no weight. */
 const GUESS_MS = 1000;
 const SLOW_GUESS_MS = 20_000;
-/** These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. */
-const ALONE = /^test\/cluster\/(faults\/.*|outage)\.slow\.test\.ts$/;
+/**
+ * These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. A split
+ * beside other jobs can pause its lane for 8 seconds, after which publishes are refused.
+ */
+const ALONE = /^test\/cluster\/(faults\/.*|outage|split)\.slow\.test\.ts$/;
 /** These change the environment of their process, which other files would see while they load. */
 const OWN_PROCESS = ['test/library/start.slow.test.ts'];
 /** A change to one of these may affect every test. */
