@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../../base/buffer-pool.js';
 import { ShortCopier } from '../../../base/short-copier.js';
 import { behindTopicOf, isPlainFrame, qosOf, topicOffsetOf } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
@@ -70,6 +71,17 @@ export class ChangeBatchWriter {
   count = 0;
   #bytes: Buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   #numbers: DataView = numbersOf(this.#bytes);
+  readonly #pool: BufferPool | null;
+
+  /** @param pool lends the memory of a long batch. */
+  constructor(pool: BufferPool | null = null) {
+    this.#pool = pool;
+  }
+
+  /** Nobody reads the changes any more. */
+  release(): void {
+    this.#pool?.release(this.#bytes);
+  }
 
   /** The changes so far. */
   get bytes(): Uint8Array {
@@ -131,8 +143,10 @@ export class ChangeBatchWriter {
   }
 
   #grow(bytesMin: number): void {
-    const grown = Buffer.allocUnsafe(Math.max(bytesMin, this.#bytes.length * GROWTH_FACTOR));
+    const length = Math.max(bytesMin, this.#bytes.length * GROWTH_FACTOR);
+    const grown = this.#pool === null ? Buffer.allocUnsafe(length) : Buffer.from(this.#pool.take(length).buffer, 0, length);
     grown.set(this.bytes);
+    this.release();
     this.#bytes = grown;
     this.#numbers = numbersOf(grown);
   }

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../../base/buffer-pool.js';
 import { ChangeBatchWriter, type ChangeView } from './change-batch.js';
 
 const SLOTS_FIRST = 64;
@@ -10,7 +11,7 @@ const NONE = -1;
  * one, so a change replaces only those of its topic that are at least as long. All changes must have frames.
  */
 export class LatestChanges {
-  readonly writer: ChangeBatchWriter = new ChangeBatchWriter();
+  readonly writer: ChangeBatchWriter;
   /** The size of the changes that are not replaced. */
   liveBytes = 0;
   /** These lists have an entry for each change of the writer. */
@@ -21,6 +22,10 @@ export class LatestChanges {
   readonly #isReplaced: boolean[] = [];
   /** A hash table with the last change of each topic. */
   #slots: Int32Array = new Int32Array(SLOTS_FIRST).fill(NONE);
+
+  constructor(pool: BufferPool | null = null) {
+    this.writer = new ChangeBatchWriter(pool);
+  }
 
   /** @param hash of the routing name. */
   add(change: ChangeView, partition: number, hash: number): void {
@@ -80,13 +85,15 @@ export class LatestChanges {
   #grow(): void {
     const hashes = this.#hashes;
     const slots = new Int32Array(4 * this.#slots.length).fill(NONE);
-    for (const [index, hash] of hashes.entries())
+    for (let index = 0; index < hashes.length; index += 1) {
+      const hash = hashes[index];
       for (let probe = 0; probe < PROBES_MAX; probe += 1) {
         const slot = (homeOf(hash) + probe) & (slots.length - 1);
         if (slots[slot] !== NONE && hashes[slots[slot]] !== hash) continue;
         slots[slot] = index;
         break;
       }
+    }
     this.#slots = slots;
   }
 }

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../../base/buffer-pool.js';
 import type { RetainStatus } from '../../core/model.js';
 import type { OutboxDraft } from '../../core/outbox/ports.js';
 import type { WaitingPage } from '../publish/waiting-runs.js';
@@ -8,6 +9,12 @@ import type { BatchInFlight, RetainedInFlight } from './retained-in-flight.js';
 
 /** The changes of a batch that were not stored, by their index in it. */
 export type Refusals = readonly (readonly [index: number, status: RetainStatus])[];
+
+interface Lingering {
+  /** Called when the batch should leave at once. */
+  readonly end: () => void;
+  readonly buffers: BufferPool;
+}
 
 /** Changes on their way to one log group, and the callers that wait for them. */
 export class OutgoingBatch implements OutboxDraft<Uint8Array>, BatchInFlight {
@@ -28,11 +35,10 @@ export class OutgoingBatch implements OutboxDraft<Uint8Array>, BatchInFlight {
   /** The bytes of the changes whose topics are in `#topics`. */
   #decodedBytes = 0;
 
-  /** @param endLingering makes the batch linger. It is called when the batch should leave at once. */
-  constructor(inFlight: RetainedInFlight, nowMs: number, endLingering: (() => void) | null = null) {
-    this.lingers = endLingering !== null;
-    this.hurry = endLingering ?? (() => {});
-    this.latest = this.lingers ? new LatestChanges() : null;
+  constructor(inFlight: RetainedInFlight, nowMs: number, lingering: Lingering | null = null) {
+    this.lingers = lingering !== null;
+    this.hurry = lingering?.end ?? (() => {});
+    this.latest = lingering && new LatestChanges(lingering.buffers);
     this.changes = this.latest?.writer ?? new ChangeBatchWriter();
     this.beganAtMs = nowMs;
     this.#endFlight = inFlight.beginBatch(this);
@@ -68,6 +74,7 @@ export class OutgoingBatch implements OutboxDraft<Uint8Array>, BatchInFlight {
   /** @param refusals null if the outcome is unknown. */
   onAnswer(refusals: Refusals | null): void {
     this.#endFlight();
+    this.changes.release();
     const statuses = refusals === null || refusals.length === 0 ? null : new Map(refusals);
     for (const { index, done } of this.#waiters) done(refusals === null ? 'not-stored' : (statuses?.get(index) ?? 'stored'));
   }

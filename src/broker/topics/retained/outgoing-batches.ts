@@ -1,3 +1,4 @@
+import { BufferPool } from '../../../base/buffer-pool.js';
 import { murmur2, partitionOfHash } from '../../../base/murmur2.js';
 import type { GroupId, GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
@@ -52,6 +53,7 @@ export class OutgoingBatches {
   change: ChangeView = new ChangeView();
   readonly #parts: OutgoingBatchesParts;
   readonly #direct = new Map<GroupId, OutgoingBatch>();
+  readonly #buffers = new BufferPool();
   #keyBytes: Buffer = Buffer.alloc(0);
   /** The changes that `addRecorded` has taken since the last tick, and between the last two. */
   #recordedInTick = 0;
@@ -152,7 +154,7 @@ export class OutgoingBatches {
       if (outbox.draftOf(source, target) === batch) outbox.finishDraft(source, target);
     };
     const lingers = isBusy && outbox.bytesOf(source) < BACKLOG_BYTES_MAX;
-    const batch: OutgoingBatch = new OutgoingBatch(inFlight, nowMs, lingers ? endLingering : null);
+    const batch: OutgoingBatch = new OutgoingBatch(inFlight, nowMs, lingers ? { end: endLingering, buffers: this.#buffers } : null);
     batch.records = new RecordReferences(stream.targets().length);
     outbox.beginDraft(source, target, RETAIN_BATCH, batch);
     return batch;

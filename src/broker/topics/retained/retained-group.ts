@@ -9,6 +9,7 @@ import { takeUp } from '../../core/set-aside.js';
 import type { ShardContext } from '../context.js';
 import { appendFrame, appendTombstone, UNTOLD } from '../messages/append-record.js';
 import { hasOrder, messageOf, orderOf, sourceMarkOf } from '../messages/record.js';
+import { NO_NODE } from '../routes/level-tree.js';
 import { ChangeBatchReader } from './change-batch.js';
 import { type MisplacedRecord, MisplacedRetained, timeUsOf, topicOfRecord } from './misplaced.js';
 import type { Refusals } from './outgoing-batch.js';
@@ -17,6 +18,9 @@ import { WriteOrder } from './write-order.js';
 
 /** A step of the load ends with the batch that brings it to this number of records. */
 const LOAD_STEP_RECORDS = 256;
+/** The routing names of all tenants but the default one begin with it. */
+const DOLLAR = 0x24;
+const REPLACED = -1;
 
 /** A record of `mqtt.retained`. Its message is null if it deletes that of the topic. */
 interface LoadedRecord {
@@ -75,7 +79,7 @@ export class RetainedGroup implements GroupRole {
     const order = this.#order;
     const change = new ChangeBatchReader(batch);
     const nowUs = arrivals.next();
-    const positions = new Map<string, number>();
+    const accepted = new AcceptedChanges();
     const refusals: [number, RetainStatus][] = [];
     let tenant: string | null = null;
     let tenantNumber = 0;
@@ -94,38 +98,40 @@ export class RetainedGroup implements GroupRole {
       const orderUs = Math.min(change.orderUs, nowUs);
       const node = store.nodeOf(topic);
       if (order.isOvertaken(topic, node, way, orderUs)) continue;
+      let stored = NO_NODE;
       if (change.isDeletion) {
         store.remove(topic);
         order.noteDeleted(topic, way, orderUs);
       } else if (store.putCopy(topic, change, limits, nowMs, node)) {
-        order.noteStored(store.hasAt(node, topic) ? node : store.nodeOf(topic), way, orderUs);
+        stored = store.hasAt(node, topic) ? node : store.nodeOf(topic);
+        order.noteStored(stored, way, orderUs);
       } else {
         refusals.push([index, 'quota-exceeded']);
         continue;
       }
-      if (isStored) positions.set(topic, change.position);
+      if (isStored) accepted.add(change.position, topic, node, stored);
       else refusals.push([index, 'not-stored']);
     }
     counts[DROP.retainedFull] += refusals.length;
-    this.#append(change, positions, way);
+    this.#append(change, accepted.positions, way);
     return refusals;
   }
 
-  /** @param positions the change to write for each topic. */
-  #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>, way: number): void {
+  #append(change: ChangeBatchReader, positions: readonly number[], way: number): void {
     const nowMs = this.#context.clock.nowMs();
     const target = { ...this.#targets()[0] }; // The partitions share the stream and its settings.
     const arrival = { ...UNTOLD, sourceMark: sourceMarkFor(way), tenantNumber: 0 };
     let records: OpenBatch | null = null;
     let partition = -1;
-    for (const [topic, position] of positions) {
+    for (const position of positions) {
+      if (position === REPLACED) continue;
       change.seek(position);
       const { bytes, offset, length, version, keyFrom, keyTo } = change;
       if (records === null || change.partition !== partition) {
         partition = change.partition;
         records = this.#log.partition(target.stream, partition, target.settings).open(nowMs);
       }
-      target.keyIsTopic = tenantOf(topic) === DEFAULT_TENANT;
+      target.keyIsTopic = bytes[keyFrom] !== DOLLAR || tenantOf(change.readTopic()) === DEFAULT_TENANT;
       if (change.isDeletion || !target.keyIsTopic) target.key = bytes.subarray(keyFrom, keyTo);
       arrival.orderUs = change.orderUs;
       arrival.tenantNumber = change.tenantNumber;
@@ -208,6 +214,23 @@ export class RetainedGroup implements GroupRole {
   #restore({ topic, message, way, orderUs }: LoadedRecord): void {
     if (message === null) return;
     takeUp(this.#context, 'retained message', topic, () => this.#order.noteStored(this.#store.restore(message), way, orderUs));
+  }
+}
+
+/** The last accepted change of each topic of a batch. It finds most of them by their nodes, because hashing a new string is slow. */
+class AcceptedChanges {
+  /** The places of the changes in the batch, or REPLACED. */
+  readonly positions: number[] = [];
+  readonly #stored = new Map<number, number>();
+  readonly #deleted = new Map<string, number>();
+
+  /** @param before the topic's node before the change, and `after` that after it. Either may be NO_NODE. */
+  add(position: number, topic: string, before: number, after: number): void {
+    const replaced = before === NO_NODE ? this.#deleted.get(topic) : this.#stored.get(before);
+    if (replaced !== undefined) this.positions[replaced] = REPLACED;
+    if (after === NO_NODE) this.#deleted.set(topic, this.positions.length);
+    else this.#stored.set(after, this.positions.length);
+    this.positions.push(position);
   }
 }
 

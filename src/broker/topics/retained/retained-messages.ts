@@ -34,7 +34,10 @@ export interface RetainedPage {
   readonly next: RetainedPlace | null;
 }
 
+const NOTHING_FOUND: RetainedFound = { messages: [], more: [] };
+
 interface OpenStore {
+  readonly group: GroupId;
   readonly store: RetainedStore;
   /** Places of another epoch mean nothing in this store. */
   readonly epoch: number;
@@ -74,7 +77,7 @@ export class RetainedMessages {
     const limitsOf = (topic: string): RetainedLimits | null => this.limitsOf(tenantOf(topic));
     const store = new RetainedStore(this.#limits, this.#seed, limitsOf, undefined, this.#usage);
     this.#epochLast = Math.max(this.#epochLast + 1, this.#clock.nowMs());
-    this.#stores.set(group, { store, epoch: this.#epochLast, erase });
+    this.#stores.set(group, { group, store, epoch: this.#epochLast, erase });
     return store;
   }
 
@@ -181,11 +184,12 @@ export class RetainedMessages {
 
   /** Reads one page from all stores together. @param defersLarge a store whose page has a large message is left to `more`. */
   first(filter: string, defersLarge = false): RetainedFound {
+    if (this.count === 0 && !this.isReloading) return NOTHING_FOUND;
     const messages: StoredMessage[] = [];
     const more: RetainedPlace[] = [];
     const nodes = Math.ceil(PAGE_NODES / this.#stores.size);
     let bytes = 0;
-    for (const [group, { store, epoch }] of this.#stores) {
+    for (const { group, store, epoch } of this.#stores.values()) {
       if (store.count === 0 && !this.#reloads.has(group)) continue;
       const start: RetainedPlace = { group, epoch, node: 0 };
       const isFull = hasWildcard(filter) && (messages.length >= PAGE_MESSAGES || bytes >= PAGE_BYTES);
@@ -234,7 +238,8 @@ export class RetainedMessages {
   /** Expired messages leave the memory and the log. */
   onTick(nowMs: number): void {
     const nodes = Math.ceil(SWEEP_NODES / this.#stores.size);
-    for (const [group, { store, erase }] of this.#stores) if (!this.#reloads.has(group)) store.sweep(nowMs, erase, nodes);
+    if (this.count > 0)
+      for (const { group, store, erase } of this.#stores.values()) if (!this.#reloads.has(group)) store.sweep(nowMs, erase, nodes);
     this.inFlight.onTick(nowMs);
   }
 
