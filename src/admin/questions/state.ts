@@ -147,6 +147,40 @@ export const STATE_USER_TAGS = defineQuestion({
   isAudited: true,
 });
 
+const list = <Item extends z.ZodType>(item: Item, description: string): z.ZodDefault<z.ZodArray<Item>> =>
+  z.array(item).max(STEPS_PER_REQUEST_MAX).default([]).describe(description);
+
+export const STATE_USERS = defineQuestion({
+  name: 'state-users-put',
+  summary:
+    'Writes and deletes several users, tags and permissions in this order, with one commit for each list; passwords stay as they are',
+  asks: z.strictObject({
+    users: list(
+      z.strictObject({
+        tenant: tenantAsk,
+        name,
+        when: z.enum(['create', 'change']),
+        comment: z.string().optional(),
+        isSuperuser: z.boolean().optional(),
+        roles: z.array(z.string()).optional(),
+      }),
+      'Requests as for mqtt-user-put',
+    ),
+    tags: list(fields, 'Requests as for state-tags-put'),
+    permissions: list(fields, 'Requests as for state-permission-put'),
+    deletedUsers: list(fields, 'Requests as for mqtt-user-delete'),
+  }),
+  answers: openObject({
+    refusal: openObject({ list: z.string(), index: z.int(), code: z.string(), message: z.string() })
+      .optional()
+      .describe('The first request that was refused. Others of its list may have been applied, and later lists were not'),
+  }),
+  http: { method: 'PUT', path: '/state/users' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
+});
+
 export const STATE_TOPIC_CONFIGS = defineQuestion({
   name: 'state-configs-put',
   summary: 'Replaces those Kafka and RocketMQ settings of a topic for which its stream has no setting',

@@ -11,12 +11,17 @@ export function bytesOf({ fields }: { readonly fields: object }): number {
 }
 
 /** Returns as many items as fit into one request, and at least one. */
-export function batchFrom<Item extends { readonly fields: object }>(items: readonly Item[], from: number, countMax: number): Item[] {
+export function batchFrom<Item extends { readonly fields: object }>(
+  items: readonly Item[],
+  from: number,
+  countMax: number,
+  bytesMax: number = BATCH_BYTES_MAX,
+): Item[] {
   const batch: Item[] = [];
   let bytes = 0;
   for (const item of items.slice(from, from + countMax)) {
     bytes += bytesOf(item);
-    if (bytes > BATCH_BYTES_MAX && batch.length > 0) break;
+    if (bytes > bytesMax && batch.length > 0) break;
     batch.push(item);
   }
   return batch;

@@ -129,7 +129,7 @@ export async function applyState(call: RunCall, path: string, shouldPrune: boole
     await terminal.out(json({ changes: rows, warnings, notes }));
   } else if (failure === null && changes.length > 0) await terminal.out(`Applied ${counted(changes.length, 'change')}.\n`);
   if (failure === null || outcomes === null) return EXIT.ok;
-  const { entry } = steps[failure.failed].change;
+  const { entry } = steps[failure.refused].change;
   const line = plan.file.lineOf(entry);
   const place = `${titleOf(entry)}${line === 0 ? '' : ` (line ${line})`}`;
   terminal.err(outcomesText(outcomes) + linesText([`Stopped at the ${place}. Applying the file again makes only the remaining changes.`]));

@@ -7,6 +7,7 @@ import {
   STATE_RULES,
   STATE_TOPIC_CONFIGS,
   STATE_USER_TAGS,
+  STATE_USERS,
 } from '../../../admin/questions/state.js';
 import { type Verb, type VerbGroup, verb, type YesFlag, yes } from '../verb.js';
 
@@ -51,7 +52,7 @@ const APPLY: Verb = verb<PruneFlag & YesFlag>({
   args: ['<file>'],
   options: [new Option('--prune', 'also delete what the file lacks, with its messages'), yes()],
   examples: ['state apply state.yaml', 'state apply state.yaml --prune', 'state apply state.yaml --yes -o json'],
-  covers: [STATE_RULES, STATE_PERMISSION, STATE_USER_TAGS, STATE_TOPIC_CONFIGS],
+  covers: [STATE_RULES, STATE_USERS, STATE_PERMISSION, STATE_USER_TAGS, STATE_TOPIC_CONFIGS],
   run: async (call, [path], flags) => (await import('./run-state.js')).applyState(call, path, flags.prune === true, flags.yes === true),
 });
 

@@ -1,6 +1,13 @@
-import { ACL_RULES } from '../../../admin/questions/mqtt-access.js';
+import { ACL_RULES, USER_DELETE, USER_PUT } from '../../../admin/questions/mqtt-access.js';
 import { TENANT_CLEAR } from '../../../admin/questions/mqtt-rules.js';
-import { STATE_REHEARSE, STATE_RULES, STEPS_PER_REQUEST_MAX } from '../../../admin/questions/state.js';
+import {
+  STATE_PERMISSION,
+  STATE_REHEARSE,
+  STATE_RULES,
+  STATE_USER_TAGS,
+  STATE_USERS,
+  STEPS_PER_REQUEST_MAX,
+} from '../../../admin/questions/state.js';
 import type { StateEntry } from '../../../admin/questions/state-forms.js';
 import { RemoteError } from '../../control-client.js';
 import { deleteToEnd } from '../long-deletion.js';
@@ -12,6 +19,11 @@ import { BATCH_BYTES_MAX, batchFrom, bytesOf, stopIfInterrupted } from './reques
 import type { StateFile } from './state-file.js';
 
 /* Orders the operations of all changes, and sends them to the broker: first as a rehearsal, and then for real. */
+
+/** The operations that `STATE_USERS` takes, by its lists. */
+const USER_LISTS = { users: USER_PUT, tags: STATE_USER_TAGS, permissions: STATE_PERMISSION, deletedUsers: USER_DELETE };
+/** The audit log has room for all of such a request. */
+const USERS_BYTES_MAX = 24 * 1024;
 
 export interface Step extends Request {
   readonly change: Change;
@@ -109,27 +121,73 @@ export interface Failure {
   /** The steps before this index were applied, and those from `unsent` on were never sent. */
   readonly failed: number;
   readonly unsent: number;
+  /** The step among the others that was refused, as far as that is known. */
+  readonly refused: number;
 }
 
-/** Stops at the first step that fails. @returns null if all steps were applied. */
+/** Stops at the first request that fails. @returns null if all steps were applied. */
 export async function runSteps(call: Pick<RunCall, 'node' | 'terminal'>, steps: readonly Step[]): Promise<Failure | null> {
   for (let at = 0, unsent = 0; at < steps.length; at = unsent) {
-    const { phase, question, fields } = steps[at];
-    const isRule = phase === 'access-rules';
-    const batch = batchFrom(steps, at, isRule ? STEPS_PER_REQUEST_MAX : 1).filter((step) => step.phase === phase);
-    const fieldsOf = (name: string): Step['fields'][] => batch.filter((step) => step.question.name === name).map((step) => step.fields);
+    const batch = stepsOfRequest(steps, at);
     try {
       stopIfInterrupted(call);
       unsent = at + batch.length;
-      if (isRule) await call.node.put(STATE_RULES, { put: fieldsOf(ACL_RULES.put.name), delete: fieldsOf(ACL_RULES.delete.name) });
-      else if (question.name === TENANT_CLEAR.name)
-        await deleteToEnd(call, TENANT_CLEAR, TENANT_CLEAR.asks.parse(fields), ({ text }) => text);
-      else await call.node.put(question, fields);
+      const refusal = await sendSteps(call, batch);
+      if (refusal !== null) return { error: refusal.error, failed: at, unsent, refused: at + batch.indexOf(refusal.step) };
     } catch (error) {
       // An auto-delete exchange goes with its last binding, and a stream with its stream queue.
-      const isGone = phase === 'deletions' && error instanceof RemoteError && error.code === 'RMQ-1023';
-      if (!isGone) return { error, failed: at, unsent };
+      const isGone = steps[at].phase === 'deletions' && error instanceof RemoteError && error.code === 'RMQ-1023';
+      if (!isGone) return { error, failed: at, unsent, refused: at };
     }
   }
   return null;
+}
+
+/** A fleet has rules and users for each device, so many of their steps share a request. Hashing a password costs far more than a request. */
+function batchKindOf({ phase, question }: Step): 'rules' | 'users' | null {
+  if (phase === 'access-rules') return 'rules';
+  const isOfUser = Object.values(USER_LISTS).some(({ name }) => name === question.name);
+  return isOfUser && phase !== 'passwords' ? 'users' : null;
+}
+
+function stepsOfRequest(steps: readonly Step[], at: number): Step[] {
+  const first = steps[at];
+  const kind = batchKindOf(first);
+  const batch = batchFrom(steps, at, kind === null ? 1 : STEPS_PER_REQUEST_MAX, kind === 'users' ? USERS_BYTES_MAX : BATCH_BYTES_MAX);
+  const end = batch.findIndex((step) => step.phase !== first.phase || batchKindOf(step) !== kind);
+  return end < 0 ? batch : batch.slice(0, end);
+}
+
+interface Refusal {
+  readonly step: Step;
+  readonly error: RemoteError;
+}
+
+async function sendSteps(call: Pick<RunCall, 'node' | 'terminal'>, batch: readonly Step[]): Promise<Refusal | null> {
+  const [{ phase, question, fields }] = batch;
+  if (phase === 'access-rules')
+    await call.node.put(STATE_RULES, {
+      put: stepsFor(batch, ACL_RULES.put).map(fieldsOf),
+      delete: stepsFor(batch, ACL_RULES.delete).map(fieldsOf),
+    });
+  else if (batch.length > 1) return await sendUsers(call, batch);
+  else if (question.name === TENANT_CLEAR.name) await deleteToEnd(call, TENANT_CLEAR, TENANT_CLEAR.asks.parse(fields), ({ text }) => text);
+  else await call.node.put(question, fields);
+  return null;
+}
+
+async function sendUsers({ node }: Pick<RunCall, 'node'>, batch: readonly Step[]): Promise<Refusal | null> {
+  const lists = Object.entries(USER_LISTS).map(([list, question]) => [list, stepsFor(batch, question)] as const);
+  const ask = Object.fromEntries(lists.map(([list, steps]) => [list, steps.map(fieldsOf)]));
+  const { refusal } = await node.put(STATE_USERS, STATE_USERS.asks.parse(ask));
+  if (refusal === undefined) return null;
+  return { step: new Map(lists).get(refusal.list)?.[refusal.index] ?? batch[0], error: new RemoteError(refusal.code, refusal.message) };
+}
+
+function stepsFor(batch: readonly Step[], { name }: { readonly name: string }): Step[] {
+  return batch.filter((step) => step.question.name === name);
+}
+
+function fieldsOf({ fields }: Step): Step['fields'] {
+  return fields;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -271,4 +271,37 @@ test('state: an overlap without a priority changes nothing, and lowering an expo
   assert.match(refused.out, /move from stream "safety" to stream "readings"/);
   assert.match(refused.err, /--yes/);
   assert.match(await exported(broker), /priority: 2/);
+});
+
+test('state: many users with their tags and permissions are created and pruned in a few requests', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const names = Array.from({ length: MANY }, (_, index) => `meter-${index}`);
+  const users = Object.fromEntries(names.map((name) => [name, { comment: name, amqp_tags: ['monitoring'] }]));
+  const permissions = names.map((user) => ({ user, configure: '', write: user, read: '' }));
+  await apply(broker, JSON.stringify({ version: 1, tenants: { default: { users, permissions } } }), '--yes');
+  const { tenants } = await read(broker, 'state', 'export');
+  assert.deepEqual([tenants.default.users, tenants.default.permissions.length], [users, MANY]);
+  await apply(broker, EMPTY, '--prune', '--yes');
+  assert.doesNotMatch(await exported(broker), /meter-/);
+  const folder = join(broker.dataPath, 'audit');
+  const audit = readdirSync(folder)
+    .map((name) => readFileSync(join(folder, name), 'utf8'))
+    .join('');
+  assert.doesNotMatch(audit, /\(\d+ more\)/);
+  assert.match(audit, /state-users-put/);
+  assert.doesNotMatch(audit, /mqtt-user-put|mqtt-user-delete/);
+});
+
+test('state: a refused user of a batch is named and gets no tags, and one that is gone already needs no deletion', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const put = (ask: object) =>
+    broker.ask({ verb: 'ask', question: 'state-users-put', ask }) as Promise<{ refusal?: Record<string, unknown> }>;
+  const created = (...names: string[]) => names.map((name) => ({ name, when: 'create' }));
+  assert.deepEqual(await put({ users: created('bob') }), {});
+  const { refusal } = await put({ users: created('ann', 'bob'), tags: [{ name: 'bob', tags: ['administrator'] }] });
+  assert.deepEqual([refusal?.list, refusal?.index], ['users', 1]);
+  assert.match(String(refusal?.message), /user "bob" already exists/);
+  assert.doesNotMatch(await exported(broker), /administrator/);
+  assert.deepEqual(await put({ deletedUsers: ['nobody', 'ann', 'bob'].map((name) => ({ name })) }), {});
+  assert.doesNotMatch(await exported(broker), /\b(?:ann|bob)\b/);
 });

@@ -1,7 +1,14 @@
 import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AnswerOf, AskOf } from '../../../../admin/questions/question.js';
-import { STATE_COMPARE_SECRETS, STATE_ENTRIES_MAX, STATE_READ, STATE_REHEARSE, tooManyEntries } from '../../../../admin/questions/state.js';
+import {
+  STATE_COMPARE_SECRETS,
+  STATE_ENTRIES_MAX,
+  STATE_READ,
+  STATE_REHEARSE,
+  STATE_USERS,
+  tooManyEntries,
+} from '../../../../admin/questions/state.js';
 import type { StateEntry } from '../../../../admin/questions/state-forms.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../../base/tenant-names.js';
@@ -18,6 +25,7 @@ import { accessRuleEntry, connectorEntries, permissionEntries, schemaEntries, te
 import { STATE_RECORD_ANSWERS } from './record-answers.js';
 import type { AnswerQuestion, Rehearsal } from './rehearsal.js';
 import { exportedConfigsOf } from './topic-configs.js';
+import { putUsers } from './user-batches.js';
 
 const REHEARSALS_MAX = 8;
 const REHEARSAL_IDLE_MS = 60_000;
@@ -163,6 +171,7 @@ export function stateAnswers(answer: AnswerQuestion): readonly Answerer[] {
   const rehearsals = new Rehearsals(answer);
   return [
     ...STATE_RECORD_ANSWERS,
+    answerer(STATE_USERS, (node, ask) => putUsers(node, ask, answer)),
     answerer(STATE_READ, (node, { tenant, page }) => (page === undefined ? readAllPages(node, tenant) : readPage(node, tenant, page))),
     answerer(STATE_REHEARSE, (node, ask) => rehearsals.run(node, ask)),
     answerer(STATE_COMPARE_SECRETS, async (node, { secrets }) => {
