@@ -58,6 +58,10 @@ const LEVELS = {
   'shaped-filters': 13,
   /** A request carries a large value once for all its writes to queues. */
   'shared-write-values': 13,
+  /** The long row of a session may be changed by an amendment. */
+  'amended-sessions': 13,
+  /** Relayed records that differ only in their values are listed once. */
+  'record-runs': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

@@ -22,6 +22,13 @@ export class FilterTree<Value> {
     branch.values.push(value);
   }
 
+  /** Returns the values of the filters that match a topic. It is the case of `overlapping` that is quick enough for each message. */
+  matching(topic: string): Value[] {
+    const found: Value[] = [];
+    collectMatches(this.#root, topic, 0, found);
+    return found;
+  }
+
   /** Returns the values of the filters that have a topic in common with this one, or none if the budget was spent before. */
   overlapping(levels: readonly string[], budget: SearchBudget = { steps: Number.POSITIVE_INFINITY }): Value[] {
     if (budget.steps <= 0) return [];
@@ -46,4 +53,21 @@ export class FilterTree<Value> {
     budget.steps -= values.length * levels.length;
     return values;
   }
+}
+
+/** @param start where the next level of the topic begins. It is beyond the end if there is none. */
+function collectMatches<Value>({ values, children }: Branch<Value>, topic: string, start: number, found: Value[]): void {
+  const takesWildcards = start > 0 || !topic.startsWith('$');
+  const rest = takesWildcards ? children.get('#') : undefined;
+  if (rest !== undefined) found.push(...rest.values);
+  if (start > topic.length) {
+    found.push(...values);
+    return;
+  }
+  const slash = topic.indexOf('/', start);
+  const end = slash < 0 ? topic.length : slash;
+  const named = children.get(topic.slice(start, end));
+  const any = takesWildcards ? children.get('+') : undefined;
+  if (named !== undefined) collectMatches(named, topic, end + 1, found);
+  if (any !== undefined) collectMatches(any, topic, end + 1, found);
 }

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { GateRefusal } from '../../base/entries.js';
 import { BrokerError } from '../../base/errors.js';
+import { sliceValues } from '../../base/joined-values.js';
 import { callerIn } from '../../broker/topics/gate/ports.js';
 import { ownerOfPlan } from '../delivery/connector-run.js';
 import { deadLetterCursor } from '../delivery/cursors.js';
@@ -8,13 +9,13 @@ import { DEAD_LETTERS_PREFIX, openDeadLetter } from '../delivery/dead-letters.js
 import { deliveryForm } from '../delivery/delivery-options.js';
 import { redactorOf, textOfFault, withConnection, within } from '../delivery/faults.js';
 import { answersOfAll, placeOfCursor } from '../delivery/log-reader.js';
-import { faultOfMessage, headersOfConnector, outgoingOf, passGate, storeRecords } from '../delivery/outgoing.js';
+import { headersOfConnector, loadOf, outgoingOf, passGate, storeRecords } from '../delivery/outgoing.js';
 import type { ConnectorSite } from '../delivery/ports.js';
 import { parseState } from '../delivery/progress.js';
 import { REPUBLISH } from '../delivery/republish.js';
 import { Selection } from '../delivery/selection.js';
 import { type KnownType, type Opener, sinkOf, sourceOf, typeNameOf } from '../delivery/targets.js';
-import type { Connection, NewMessage, RowMapping, SinkWriter } from '../ports.js';
+import type { Connection, RowMapping, SinkWriter } from '../ports.js';
 import { SINK_TYPES } from '../types/sink-types.js';
 import { SOURCE_TYPES } from '../types/source-types.js';
 import { dryRun, recentRecords, recordsAt, shownRecord } from './dry-run.js';
@@ -28,6 +29,7 @@ import type {
   DeadLetterPage,
   InputFindings,
   Inspection,
+  PushedMessages,
   TypeDescription,
 } from './ports.js';
 import { proposalFor } from './propose-table.js';
@@ -137,18 +139,19 @@ async function deadLetters(site: ConnectorSite, plan: ConnectorPlan, from: numbe
 async function push(
   site: ConnectorSite,
   plan: ConnectorPlan,
-  messages: readonly NewMessage[],
+  { values, ...shared }: PushedMessages,
   address: string,
 ): Promise<GateRefusal | string | null> {
-  for (const [index, message] of messages.entries()) {
-    const fault = faultOfMessage(site, message);
-    if (fault !== null) return `message ${index + 1}: ${fault}`;
-  }
-  const refusal = await passGate(site, 'http-source', callerIn(plan.tenant, address), messages);
+  const fault = site.faultOfDestination(shared.destination);
+  if (fault !== null) return fault;
+  const [bytes, { length: count }] = values;
+  const message = { ...shared, value: new Uint8Array(0) };
+  const load = { messages: count, bytes: count * loadOf([message]).bytes + bytes.length };
+  const refusal = await passGate(site, 'http-source', callerIn(plan.tenant, address), load);
   if (refusal !== null) return refusal;
-  const headers = headersOfConnector(plan.name);
-  for (let at = 0; at < messages.length; at += PUSH_RECORDS_MAX) {
-    const records = messages.slice(at, at + PUSH_RECORDS_MAX).map((message) => outgoingOf(message, headers));
+  const [destination, record] = outgoingOf(message, headersOfConnector(plan.name));
+  for (let at = 0; at < count; at += PUSH_RECORDS_MAX) {
+    const records = [[destination, record, sliceValues(values, at, at + PUSH_RECORDS_MAX)] as const];
     await storeRecords(site, plan, records, () => site.ask('push', { owner: ownerOfPlan(site, plan), records }));
   }
   return null;

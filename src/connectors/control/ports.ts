@@ -1,4 +1,5 @@
 import type { GateRefusal } from '../../base/entries.js';
+import type { JoinedValues } from '../../base/joined-values.js';
 import type { MappedCell, NewMessage } from '../ports.js';
 
 /* Connectors as operators define and see them. Everything here is plain data. */
@@ -215,6 +216,11 @@ export interface DeadLetterPage {
   readonly end: number;
 }
 
+/** The messages of one request. They differ only in their values, of which there is at least one. */
+export interface PushedMessages extends Omit<NewMessage, 'value'> {
+  readonly values: JoinedValues;
+}
+
 /** These work on any broker node, wherever the connector runs. The first call starts a thread. They reject with a BrokerError. */
 export interface ConnectorCalls {
   types(): Promise<readonly TypeDescription[]>;
@@ -225,7 +231,7 @@ export interface ConnectorCalls {
   /** Lists the dead letters that wait. */
   deadLetters(connector: ConnectorName, from: number, countMax: number): Promise<DeadLetterPage>;
   /** Stores messages pushed from `address`, and resolves after the flush. @returns why none was stored; a text if one is invalid. */
-  push(source: ConnectorName, messages: readonly NewMessage[], address: string): Promise<GateRefusal | string | null>;
+  push(source: ConnectorName, messages: PushedMessages, address: string): Promise<GateRefusal | string | null>;
 }
 
 /** The connectors of a node, on the main thread. */

@@ -1,4 +1,5 @@
 import type { ConnectorRun } from '../delivery/connector-run.js';
+import { Lookout } from '../delivery/lookout.js';
 import type { ConnectorSite } from '../delivery/ports.js';
 import { SinkRun } from '../delivery/sink-run.js';
 import { SourceRun } from '../delivery/source-run.js';
@@ -10,6 +11,8 @@ export class RunningConnectors {
   /** By the ids of their definitions. */
   readonly #runs = new Map<string, ConnectorRun>();
   readonly #stopping = new Set<ConnectorRun>();
+  /** By tenant. */
+  readonly #lookouts = new Map<string, Lookout>();
   #wanted: ReadonlyMap<string, ConnectorPlan> = new Map();
 
   constructor(site: ConnectorSite) {
@@ -27,6 +30,8 @@ export class RunningConnectors {
   /** These should run from now on. One whose plan is another object is restarted. It resolves when the others have stopped. */
   async take(plans: readonly ConnectorPlan[]): Promise<void> {
     this.#wanted = new Map(plans.map((plan) => [plan.definition.id, plan]));
+    const tenants = new Set(plans.map(({ tenant }) => tenant));
+    for (const tenant of this.#lookouts.keys()) if (!tenants.has(tenant)) this.#lookouts.delete(tenant);
     for (const id of this.#wanted.keys()) if (!this.#runs.has(id)) this.#start(id, null);
     const outdated = [...this.#runs].filter(([id, run]) => run.plan !== this.#wanted.get(id) && !this.#stopping.has(run));
     await Promise.all(outdated.map(([id, run]) => this.#replace(id, run)));
@@ -43,8 +48,12 @@ export class RunningConnectors {
   #start(id: string, before: ConnectorReport | null): void {
     const plan = this.#wanted.get(id);
     if (plan === undefined) return;
-    const run = plan.kind === 'sink' ? new SinkRun(this.#site, plan) : new SourceRun(this.#site, plan);
+    const run = plan.kind === 'sink' ? new SinkRun(this.#site, plan, this.#lookoutOf(plan.tenant)) : new SourceRun(this.#site, plan);
     this.#runs.set(id, run);
     run.start(before);
+  }
+
+  #lookoutOf(tenant: string): Lookout {
+    return this.#lookouts.getOrInsertComputed(tenant, () => new Lookout(this.#site, tenant));
   }
 }

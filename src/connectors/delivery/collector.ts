@@ -101,7 +101,7 @@ export class Collector {
       const { isCaughtUp } = this.#reader;
       if (waitedMs >= (isEmpty ? EMPTY_MS : lingerMs + (isCaughtUp ? 0 : EMPTY_MS)))
         return this.#end(starts, isCaughtUp ? this.#readDateMs : 0);
-      if (isEmpty && isCaughtUp) await this.#reader.wait(this.#parts.plan.definition.id);
+      if (isEmpty && isCaughtUp && !(await this.#reader.wait(this.#parts.plan.definition.id))) return this.#end(starts, 0);
       if (isEmpty) oldestMs = performance.now();
       await this.#read(pauseMs, isEmpty ? 0 : oldestMs + lingerMs);
       await this.#takeRecords(isFull);

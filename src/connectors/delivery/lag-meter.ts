@@ -80,7 +80,7 @@ export class LagMeter {
       const known = this.#tallies.get(key);
       const isValid = known?.from === next && known.to <= stop;
       const tally = isValid ? { ...known } : { from: next, to: next, count: 0, share: known?.share ?? 1, timestampMs: null };
-      if (known !== undefined && !isValid) bytesMax = MOVING_BYTES;
+      if (!isValid) bytesMax = MOVING_BYTES;
       if (tally.to < stop) open.push([{ ...cursor, next: tally.to }, tally]);
       tallies.set(key, tally);
     }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadPlace } from '../../broker/queues/connectors/ports.js';
 import { Unavailable } from '../ports.js';
-import { PartitionPages } from './partition-pages.js';
+import { type GapListener, PartitionPages } from './partition-pages.js';
 import type { ConnectorSite, InputStream, SinkRecord } from './ports.js';
 
 export const READ_BYTES = 1024 * 1024;
@@ -44,12 +44,16 @@ export class LogReader {
   readonly cursors: readonly Cursor[];
   /** The last read reached the end of every partition. */
   isCaughtUp = false;
+  /** The last read got a page of every partition. */
+  isAnswered = false;
   readonly #site: ConnectorSite;
   readonly #tenant: string;
+  readonly #onGap: GapListener | undefined;
   readonly #pages: PartitionPages[] = [];
   #firstCursor = 0;
 
-  constructor(site: ConnectorSite, tenant: string, cursors: readonly Cursor[]) {
+  constructor(site: ConnectorSite, tenant: string, cursors: readonly Cursor[], onGap?: GapListener) {
+    this.#onGap = onGap;
     this.#site = site;
     this.#tenant = tenant;
     this.cursors = cursors;
@@ -57,6 +61,11 @@ export class LogReader {
 
   get isDone(): boolean {
     return this.cursors.every(({ next, stop }) => next >= stop);
+  }
+
+  /** The cursor of the record that `next` has just returned. */
+  get cursorOfRecord(): Cursor {
+    return this.#pages[0].cursor;
   }
 
   /** @returns null when `fill` is needed. */
@@ -77,10 +86,11 @@ export class LogReader {
     const pages = await this.#site.ask('read', { tenant: this.#tenant, places: cursors.map(placeOfCursor), bytesMax: READ_BYTES });
     const passedOver = pages.findIndex((page) => page !== null && page.next === page.from && page.next < page.end);
     this.#firstCursor = first + Math.max(1, passedOver);
+    this.isAnswered = !pages.includes(null);
     this.isCaughtUp = pages.every((page, at) => page !== null && page.next >= Math.min(page.end, cursors[at].stop));
     for (const [at, page] of pages.entries()) {
       if (page === null) continue;
-      const held = new PartitionPages(this.#site, cursors[at]);
+      const held = new PartitionPages(this.#site, cursors[at], this.#onGap);
       held.add(page);
       if (held.peek() || page.next > page.from) this.#pages.push(held);
     }

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadPlace } from '../../broker/queues/connectors/ports.js';
 import { Unavailable } from '../ports.js';
 import { type Cursor, placeOfCursor, READ_BYTES, UNANSWERED_MS } from './log-reader.js';
+import type { Follower, Lookout } from './lookout.js';
 import { type GapListener, PartitionPages } from './partition-pages.js';
 import type { ConnectorSite, SinkRecord } from './ports.js';
 
@@ -32,6 +33,7 @@ export interface MergeParts {
   readonly onGap: GapListener;
   /** Throws if the cursors no longer cover the sink's streams. */
   readonly checkStreams: () => void;
+  readonly following?: { readonly lookout: Lookout; readonly follower: Follower };
 }
 
 interface Input {
@@ -100,6 +102,7 @@ export class MergingReader {
 
   /** Reads what the merge needs next. It may take several calls until `next` has a record. */
   async fill(): Promise<void> {
+    this.#skipUnwanted();
     const inputs = this.#inputs.filter(({ pages: { cursor } }) => cursor.next < cursor.stop);
     const isOverfull = inputs.reduce((sum, { pages }) => sum + pages.heldBytes, 0) > HELD_BYTES_MAX;
     const needsRead = (): boolean => !isOverfull && inputs.some((input) => !input.pages.peek() && isBelowHorizon(input));
@@ -112,10 +115,20 @@ export class MergingReader {
     if (this.#heap.length === 0 && inputs.some(({ silentSinceMs }) => silentSinceMs !== null)) await sleep(UNANSWERED_MS);
   }
 
-  /** Resolves when there may be new records, or within a second. */
-  async wait(reader: string): Promise<void> {
-    const { site, tenant } = this.#parts;
-    await site.ask('wait', { tenant, places: this.cursors.filter(({ next, stop }) => next < stop).map(placeOfCursor), reader });
+  /** Resolves when there may be new records, or after about a second. @returns false if it is known that none of them is for the sink. */
+  async wait(reader: string): Promise<boolean> {
+    const { site, tenant, following } = this.#parts;
+    const open = this.cursors.filter(({ next, stop }) => next < stop);
+    const outlook = (await following?.lookout.wait(following.follower, open)) ?? 'unknown';
+    if (outlook === 'unknown') await site.ask('wait', { tenant, places: open.map(placeOfCursor), reader });
+    this.#skipUnwanted();
+    return outlook !== 'nothing' || this.#inputs.some(({ pages }) => pages.heldBytes > 0);
+  }
+
+  #skipUnwanted(): void {
+    const follower = this.#parts.following?.follower;
+    if (follower === undefined) return;
+    for (const { pages } of this.#inputs) pages.maybeSkipTo(follower.firstWantedFrom(pages.cursor.key, pages.cursor.next));
   }
 
   async #beginRound(inputs: readonly Input[], isOverfull: boolean): Promise<void> {

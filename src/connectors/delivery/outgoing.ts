@@ -3,7 +3,7 @@ import type { EntryName, GateRefusal } from '../../base/entries.js';
 import type { OutgoingRecord, SaveOutcome } from '../../broker/queues/connectors/ports.js';
 import { CONNECTOR_HEADER } from '../../broker/queues/connectors/ports.js';
 import type { Header, NewRecord } from '../../broker/streams/records/ports.js';
-import type { Caller } from '../../broker/topics/gate/ports.js';
+import type { Caller, GateRequest } from '../../broker/topics/gate/ports.js';
 import { REPUBLISHERS_HEADER } from '../../broker/topics/messages/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';
@@ -18,6 +18,8 @@ const NOBODY: readonly string[] = [];
 const SINK_NAMES = /^[\w.-]{1,255}(?: [\w.-]{1,255}){0,63}$/;
 const RETRY_MS = 20;
 const PATIENCE_MS = 10_000;
+
+type Load = Pick<GateRequest, 'messages' | 'bytes'>;
 
 const REFUSALS: Readonly<Record<Exclude<SaveOutcome, 'saved'>, string>> = {
   fenced: 'another node has started the connector',
@@ -77,19 +79,19 @@ export function outgoingOf(
   ];
 }
 
-/** Asks the gate whether a source may store the messages now. */
-export async function passGate(
-  site: ConnectorSite,
-  entry: EntryName,
-  caller: Caller,
-  messages: readonly NewMessage[],
-): Promise<GateRefusal | null> {
+/** What messages count against rates. */
+export function loadOf(messages: readonly NewMessage[]): Load {
   let bytes = 0;
   for (const { key, value, userHeaders } of messages) {
     bytes += (key?.length ?? 0) + value.length;
     for (const [name, content] of userHeaders) bytes += name.length + content.length;
   }
-  return (await site.ask('admit', { entry, caller, direction: 'in', messages: messages.length, bytes })).refusal;
+  return { messages: messages.length, bytes };
+}
+
+/** Asks the gate whether a source may store the messages now. */
+export async function passGate(site: ConnectorSite, entry: EntryName, caller: Caller, load: Load): Promise<GateRefusal | null> {
+  return (await site.ask('admit', { entry, caller, direction: 'in', ...load })).refusal;
 }
 
 /** Creates the streams that the records need, and repeats `store` while the broker is only busy. */

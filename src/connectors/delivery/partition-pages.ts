@@ -50,6 +50,13 @@ export class PartitionPages {
     this.readEnd = page.next;
   }
 
+  /** Passes over records that need not be read. It does nothing while pages are held. */
+  maybeSkipTo(offset: number): void {
+    if (this.#pages.length > 0) return;
+    this.readEnd = Math.min(offset, this.cursor.stop);
+    this.cursor.next = this.readEnd;
+  }
+
   /** Finds the next record without taking it. @returns false if the pages have no more. */
   peek(): boolean {
     while (!this.#isAtRecord) {

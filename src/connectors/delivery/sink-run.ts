@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadPlace } from '../../broker/queues/connectors/ports.js';
-import type { SinkPartition } from '../control/ports.js';
+import type { ConnectorPlan, SinkPartition } from '../control/ports.js';
 import { type BatchLimits, Refused, type SinkWriter } from '../ports.js';
 import { BatchDelivery, type FailedBatch, takeTargetPosition } from './batch-delivery.js';
 import { recallBirthsOfSink } from './births.js';
@@ -13,9 +13,10 @@ import { textOfFault, withConnection, within } from './faults.js';
 import { deliverWithNewerRows, SEARCH_LIMITS } from './keyed-retry.js';
 import { type Backlog, LagMeter } from './lag-meter.js';
 import { type Cursor, placeOfCursor } from './log-reader.js';
+import type { Follower, Lookout } from './lookout.js';
 import { type MergeParts, MergingReader } from './merging-reader.js';
 import { noteMissingReadings } from './missing-readings.js';
-import type { InputStream } from './ports.js';
+import type { ConnectorSite, InputStream } from './ports.js';
 import type { Progress } from './progress.js';
 import { RefusalStreak } from './refusal-streak.js';
 import { Selection } from './selection.js';
@@ -29,12 +30,19 @@ const UNTIL_MARGIN_MS = 2000;
 
 /** One sink: it follows its streams, collects batches and delivers them. */
 export class SinkRun extends ConnectorRun {
+  readonly #lookout: Lookout;
   readonly #streak = new RefusalStreak();
   #selection: Selection | null = null;
   #lagMeter: LagMeter | null = null;
+  #follower: Follower | null = null;
   #failed: FailedBatch | null = null;
   /** The partitions that it reads. Their offsets are in the state. */
   #partitions: readonly Cursor[] = [];
+
+  constructor(site: ConnectorSite, plan: ConnectorPlan, lookout: Lookout) {
+    super(site, plan);
+    this.#lookout = lookout;
+  }
 
   protected async attempt(progress: Progress): Promise<void> {
     const { site, plan } = this;
@@ -87,7 +95,8 @@ export class SinkRun extends ConnectorRun {
       const { start, end, timestampMs } = (isFinished ? null : extents[at]) ?? { start: 0, end: next, timestampMs: null };
       // A running sink finds gaps by reading. What it has already read is not missed, even if it is deleted now.
       if (this.state === 'paused' || progress !== this.progress) progress.noteGap(cursor, start);
-      backlogs.push({ cursor: { ...cursor, next: Math.max(start, next), stop: end }, timestampMs });
+      const firstWanted = this.#follower?.firstWantedFrom(key, next) ?? next;
+      backlogs.push({ cursor: { ...cursor, next: Math.max(start, firstWanted), stop: end }, timestampMs });
       const first = state.firsts[key];
       return { stream: stream.name, partition, first, unchangedFrom: state.selection?.since[key] ?? first, next, end };
     });
@@ -169,7 +178,8 @@ export class SinkRun extends ConnectorRun {
           signal.throwIfAborted();
         },
       };
-      const collectorOf = (cursors: readonly Cursor[]): Collector => new Collector(parts, new MergingReader(merging, cursors));
+      const collectorOf = (cursors: readonly Cursor[], more?: Pick<MergeParts, 'following'>): Collector =>
+        new Collector(parts, new MergingReader({ ...merging, ...more }, cursors));
       const redeliver = async (collected: Collected, name: string | null): Promise<void> => {
         const retry = { ...parts, site, progress, batches, partitions: this.#partitions, limits: delivery.batch };
         if (readKeys === undefined) await batches.deliver(collected, name);
@@ -189,7 +199,16 @@ export class SinkRun extends ConnectorRun {
       }
       await progress.save();
       const cursors = this.#streamCursors(progress);
-      if (cursors.length > 0) await this.#pump(collectorOf(cursors), batches, delivery.batch, progress, signal);
+      if (cursors.length === 0) return;
+      const pump = (collector: Collector): Promise<void> => this.#pump(collector, batches, delivery.batch, progress, signal);
+      const lookout = this.#lookout;
+      // A sink with an end has to know that it has read everything up to a time.
+      if (selection.input.streams.length > 0 || plan.definition.untilMs !== null) await pump(collectorOf(cursors));
+      else
+        await lookout.follow(selection.input.filters, (follower) => {
+          this.#follower = follower;
+          return pump(collectorOf(cursors, { following: { lookout, follower } }));
+        });
     });
   }
 

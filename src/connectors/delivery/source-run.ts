@@ -7,7 +7,7 @@ import type { NewMessage, SourceInlet } from '../ports.js';
 import { Unavailable } from '../ports.js';
 import { ConnectorRun } from './connector-run.js';
 import { withConnection, within } from './faults.js';
-import { faultOfMessage, headersOfConnector, outgoingOf, passGate } from './outgoing.js';
+import { faultOfMessage, headersOfConnector, loadOf, outgoingOf, passGate } from './outgoing.js';
 import type { Progress } from './progress.js';
 import { sourceOf } from './targets.js';
 
@@ -54,7 +54,7 @@ export class SourceRun extends ConnectorRun {
   /** Rejects when the source stops. Its position has not moved then, so it reads the messages again. */
   async #waitForRates(messages: readonly NewMessage[]): Promise<void> {
     for (;;) {
-      const refusal = await passGate(this.site, 'polling-source', callerIn(this.plan.tenant), messages);
+      const refusal = await passGate(this.site, 'polling-source', callerIn(this.plan.tenant), loadOf(messages));
       if (refusal?.check !== 'rates') return;
       await sleep(Math.min(refusal.waitMs, RATE_WAIT_MS_MAX), undefined, { signal: this.stopping });
     }

@@ -114,3 +114,17 @@ test('http source: publishes to the topic of its key, and follows changes of its
   await said(broker, 'source', 'update', 'h', '--option', `token=${TOKEN}-2`);
   assert.deepEqual([await post('h?key=a', '1'), await post('h?key=a', '1', `${TOKEN}-2`)], [401, 200]);
 });
+
+test('http source: the messages of one long request are stored in their order, and each is counted', async (context) => {
+  const { broker, create, post } = await startOurs(context);
+  await create('h', 'http:', `token=${TOKEN}`, 'to_stream=readings');
+  const values = Array.from({ length: 4500 }, (_, number) => String(number));
+  assert.equal(await post('h', values.join('\n')), 200);
+  await broker.kill();
+  await broker.start();
+  const stored = () => new KafkaAdmin(broker.portOf('kafka.tcp'), null).values('readings');
+  await eventually('all are stored', async () => (await stored()).length >= values.length, DEADLINE_MS);
+  assert.deepEqual(await stored(), values);
+  const counted = async (): Promise<number> => JSON.parse(await said(broker, 'source', 'show', 'h', '-o', 'json')).counts.records;
+  await eventually('all are counted', async () => (await counted()) === values.length, DEADLINE_MS);
+});

@@ -54,7 +54,8 @@ export function serveConnectorHomes(parts: HomeParts): void {
   peers.serve(PUSH, (request, call) => {
     if (!forward(parts, request, call)) return;
     const row = rowOf(call.log, request.owner);
-    putRow(call.log, request.owner.id, { ...row, pushed: row.pushed + request.records.length });
+    const pushed = request.records.reduce((sum, [, , values]) => sum + (values?.[1].length ?? 1), row.pushed);
+    putRow(call.log, request.owner.id, { ...row, pushed });
     answerWhenCommitted(leadership, call, 'saved');
   });
 }
@@ -96,9 +97,9 @@ function forward(parts: HomeParts, request: Push, call: Call<SaveOutcome>): bool
     return false;
   }
   const mayCopy = parts.context.features.has('copied-records');
-  for (const [destination, given] of request.records) {
+  for (const [destination, given, values] of request.records) {
     const record = mayCopy ? given : { ...given, timestampMs: undefined, isTombstone: undefined };
-    parts.relays.forwarderIn(call.log).toRecords(request.owner.tenant, parts.records.withQueues(destination), record);
+    parts.relays.forwarderIn(call.log).toRecords(request.owner.tenant, parts.records.withQueues(destination), record, values);
   }
   return true;
 }

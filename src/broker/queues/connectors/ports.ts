@@ -1,4 +1,5 @@
 import type { GateRefusal } from '../../../base/entries.js';
+import type { JoinedValues } from '../../../base/joined-values.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import type { GateRequest } from '../../topics/gate/ports.js';
 
@@ -14,7 +15,8 @@ export interface ConnectorOwner {
   readonly revision: number;
 }
 
-export type OutgoingRecord = readonly [destination: Destination, record: NewRecord];
+/** With `values` it stands for one record for each of them, which all have its other fields. */
+export type OutgoingRecord = readonly [destination: Destination, record: NewRecord, values?: JoinedValues];
 export type MemoryChange = readonly [key: string, text: string | null];
 
 export interface StoredState {

@@ -1,5 +1,6 @@
 import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
+import { splitValues } from '../../../base/joined-values.js';
 import { decodeHold, encodeHold, HOLDS_TABLE } from '../../../journal/log/retention-holds.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
@@ -10,7 +11,7 @@ import type { ShardCore } from '../../core/shard-core.js';
 import type { CommittedReader } from '../../streams/committed-reader.js';
 import type { Streams } from '../../topics/streams/ports.js';
 import { CLAIM, forgetDeletedStates, type HomeParts, PEEK, PUSH, SAVE, serveConnectorHomes } from './connector-homes.js';
-import type { ConnectorPort, ConnectorRequests, IsConnectorDeleted, PlacesRequest, ReadPlace } from './ports.js';
+import type { ConnectorPort, ConnectorRequests, IsConnectorDeleted, OutgoingRecord, PlacesRequest, ReadPlace } from './ports.js';
 import { LOCATE_PLACES, MEASURE_PLACES, READ_PLACES, servePlaces, WAIT_FOR_PLACES } from './serve-places.js';
 
 const HOLD: RequestKind<Parameters<ConnectorRequests['hold']>[0], true> = {
@@ -69,7 +70,11 @@ function forgetDeleted(log: GroupLog, isDeleted: IsConnectorDeleted): void {
   forgetDeletedStates(log, isDeleted);
 }
 
-function portOf({ context: { peers, journal }, topics, streams }: ConnectorParts): ConnectorPort {
+function singleRecordsOf([destination, record, values]: OutgoingRecord): OutgoingRecord[] {
+  return (values === undefined ? [record.value] : splitValues(values)).map((value) => [destination, { ...record, value }]);
+}
+
+function portOf({ context: { peers, journal, features }, topics, streams }: ConnectorParts): ConnectorPort {
   const groupOf = ({ streamId, partition }: ReadPlace): GroupId => journal.groupOf(streamId, partition);
 
   function ask<Request, Answer>(
@@ -108,7 +113,10 @@ function portOf({ context: { peers, journal }, topics, streams }: ConnectorParts
     claim: (owner, done) => ask(CLAIM, homeOf(journal, owner.id), owner, done),
     peek: (owner, done) => ask(PEEK, homeOf(journal, owner.id), owner, done),
     save: (save, done) => ask(SAVE, homeOf(journal, save.owner.id), save, done),
-    push: (push, done) => void peers.ask(PUSH, homeOf(journal, push.owner.id), push, (outcome) => done(outcome ?? 'unknown')),
+    push({ owner, records: runs }, done) {
+      const records = features.has('record-runs') ? runs : runs.flatMap(singleRecordsOf);
+      peers.ask(PUSH, homeOf(journal, owner.id), { owner, records }, (outcome) => done(outcome ?? 'unknown'));
+    },
     admit: (request, done) => done({ refusal: topics.gate.admit(request) }),
     hold(request, done) {
       const placesOf = (leader: GroupId): ReadPlace[] => request.places.filter((place) => peers.leaderOf(groupOf(place)) === leader);

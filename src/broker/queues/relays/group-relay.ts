@@ -1,4 +1,5 @@
 import { describeError } from '../../../base/errors.js';
+import { splitValues } from '../../../base/joined-values.js';
 import type { StreamIntake } from '../../../base/stream-intake.js';
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
@@ -95,11 +96,15 @@ export class GroupRelay extends Parcels implements GroupRole {
       if (!topics.knowsSubscribers()) return 'soon'; // Subscribers on other shards would miss them.
       if (places.includes(null) && Math.abs(context.nowMs - madeAtMs) < NEW_STREAM_MS) return 'soon';
       const batches = new OpenBatches<null>((request) => topics.appendBatch(this.#log, request));
-      for (const [at, [tenant, destination, record]] of records.entries()) {
+      for (const [at, [tenant, destination, shared, , values]] of records.entries()) {
         const place = places[at];
-        if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
-        else if (place.target.intake === undefined || this.#admit(place.target.intake, destination, record))
-          batches.add(place, record, context.nowMs, null);
+        if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) {
+          this.toRecords(tenant, destination, shared, values);
+          continue;
+        }
+        const { intake } = place.target;
+        for (const record of values === undefined ? [shared] : splitValues(values).map((value) => ({ ...shared, value })))
+          if (intake === undefined || this.#admit(intake, destination, record)) batches.add(place, record, context.nowMs, null);
       }
       batches.flush();
     }

@@ -1,3 +1,4 @@
+import { type JoinedValues, sliceValues } from '../../../base/joined-values.js';
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
@@ -12,11 +13,14 @@ import { groupOfQueue } from '../requests.js';
 import type { TopicsPort } from '../topics-port.js';
 import type { Forwarder, QueueTarget } from './ports.js';
 
+/** See `Forwarder.toRecords` for the values (format 22). */
+type RelayedRun = readonly [tenant: string, destination: Destination, record: NewRecord, tenantNumber?: number, values?: JoinedValues];
+
 /** Messages for one log group, which applies them in one entry. Outboxes store it, so its shape is part of the data format. */
 export interface Parcel {
   readonly madeAtMs: number;
   readonly queued: (readonly [message: Omit<QueueMessage, 'priority'>, targets: QueueTarget[]])[];
-  readonly records: (readonly [tenant: string, destination: Destination, record: NewRecord, tenantNumber?: number])[];
+  readonly records: RelayedRun[];
   readonly held: (readonly [dueMs: number, bytes: Uint8Array])[];
 }
 
@@ -87,23 +91,28 @@ export abstract class Parcels implements Forwarder {
     for (const group of groups) this.#closeIfFull(group);
   }
 
-  toRecords(tenant: string, destination: Destination, record: NewRecord): void {
+  toRecords(tenant: string, destination: Destination, record: NewRecord, values?: JoinedValues): void {
     const place = this.parts.records.placeOf(tenant, destination, record.key);
+    const lengths = values?.[1] ?? [record.value.length];
     if (place === null) {
-      this.parts.drop('its stream does not exist', { tenant, stream: destination.name });
+      for (const _ of lengths) this.parts.drop('its stream does not exist', { tenant, stream: destination.name });
       return;
     }
     const group = durableSiblingOf(place.target.group);
-    const open = this.#parcelFor(group);
-    const copy = copyOfRecord(record);
-    const size = [...copy.userHeaders, ...copy.ownHeaders].reduce(
-      (sum, [name, bytes]) => sum + name.length + bytes.length,
-      copy.value.length,
-    );
-    open.parcel.records.push([tenant, destination, copy, this.parts.topics.tenants.numberToStore(tenant)]);
+    const entry = [tenant, destination, copyOfRecord(record), this.parts.topics.tenants.numberToStore(tenant)] as const;
     const isChecked = (place.target.intake?.binding ?? null) !== null;
-    this.#count(open, size, isChecked ? CHECKED_WEIGHT * (size + ENTRY_BYTES) : size);
-    this.#closeIfFull(group);
+    const headerBytes = [...record.userHeaders, ...record.ownHeaders].reduce((sum, [name, bytes]) => sum + name.length + bytes.length, 0);
+    for (let first = 0, end = 0; first < lengths.length; first = end) {
+      const open = this.#parcelFor(group);
+      do {
+        const size = headerBytes + lengths[end];
+        this.#count(open, size, isChecked ? CHECKED_WEIGHT * (size + ENTRY_BYTES) : size);
+        end += 1;
+      } while (end < lengths.length && !isFull(open));
+      const part = values && sliceValues(values, first, end);
+      open.parcel.records.push(part === undefined ? entry : [...entry, [Buffer.from(part[0]), part[1]]]);
+      this.#closeIfFull(group);
+    }
   }
 
   /** @returns whether anything was sent. */
@@ -141,7 +150,7 @@ export abstract class Parcels implements Forwarder {
 
   #closeIfFull(group: GroupId): void {
     const open = this.#open.get(group);
-    if (open !== undefined && (open.writes >= WRITES_MAX || open.writtenBytes >= WRITTEN_BYTES_MAX)) this.#close(group);
+    if (open !== undefined && isFull(open)) this.#close(group);
   }
 
   #close(group: GroupId): void {
@@ -152,4 +161,8 @@ export abstract class Parcels implements Forwarder {
       this.bytes -= open.bytes;
     });
   }
+}
+
+function isFull({ writes, writtenBytes }: OpenParcel): boolean {
+  return writes >= WRITES_MAX || writtenBytes >= WRITTEN_BYTES_MAX;
 }

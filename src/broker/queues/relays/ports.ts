@@ -1,3 +1,4 @@
+import type { JoinedValues } from '../../../base/joined-values.js';
 import type { DelayedEntry } from '../../core/observed.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import type { TopicMessage } from '../../topics/messages/ports.js';
@@ -17,7 +18,8 @@ export interface QueueTarget {
 /** Takes the destinations of a message. It copies the bytes. What it is given commits together with the cause. */
 export interface Forwarder {
   toQueues(message: Omit<QueueMessage, 'priority'>, targets: readonly QueueTarget[]): void;
-  toRecords(tenant: string, destination: Destination, record: NewRecord): void;
+  /** @param values make it one record for each of them, which all have its other fields. That needs the feature `record-runs`. */
+  toRecords(tenant: string, destination: Destination, record: NewRecord, values?: JoinedValues): void;
   /** `RelayRouter.onDue` gets the bytes back. Messages with the same key come back in the order of their due times. */
   hold(key: string, dueMs: number, bytes: Uint8Array): void;
 }

@@ -14,10 +14,10 @@ import type {
   DryRunRequest,
   Inspection,
   NodeConnectors,
+  PushedMessages,
   TableProposal,
   TypeDescription,
 } from '../../../connectors/control/ports.js';
-import type { NewMessage } from '../../../connectors/ports.js';
 import type { Settings } from '../../../settings/schema.js';
 import { hasFormerSinks } from '../../core/migrations/former-sinks.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
@@ -92,7 +92,7 @@ export class ConnectorThreads implements NodeConnectors {
     return this.#call('deadLetters', { tenant, name }, from, countMax);
   }
 
-  push({ tenant, name }: ConnectorName, messages: readonly NewMessage[], address: string): Promise<GateRefusal | string | null> {
+  push({ tenant, name }: ConnectorName, messages: PushedMessages, address: string): Promise<GateRefusal | string | null> {
     return this.#call('push', { tenant, name }, messages, address);
   }
 

@@ -1,4 +1,5 @@
 import type { HttpSource } from '../../../admin/ports.js';
+import { joinValues } from '../../../base/joined-values.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { ConnectorCalls } from '../../../connectors/control/ports.js';
 import { HTTP_SOURCE } from '../../../connectors/http-source/http-source.js';
@@ -23,8 +24,7 @@ export function httpSourceOf(reader: CatalogueReader, connectors: ConnectorCalls
     push(values, keyText, typeText, address) {
       const [key, contentType] = [keyText, typeText].map((text) => (text === null ? null : Buffer.from(text)));
       const destination = destinationOf(options, key);
-      const messages = values.map((value) => ({ destination, key, value, contentType, userHeaders: [] }));
-      return connectors.push(source, messages, address);
+      return connectors.push(source, { destination, key, values: joinValues(values), contentType, userHeaders: [] }, address);
     },
   };
 }
