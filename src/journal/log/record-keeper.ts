@@ -17,6 +17,7 @@ const FRESH = { forCut: { ms: 1000, times: 20 }, forSweep: { ms: 10_000, times: 
 /** A rescue that has waited so long for the store gives way to other work, and its cut is postponed. */
 const BUSY_MS_MAX = 5000;
 const POSTPONED_MS = 30_000;
+const LEFTOVERS_EVERY_MS = 1000;
 /** The copies of one cut may take this part of the free disk space. They are written twice, and other shards need room too. */
 const FREE_SPACE_PART = 8;
 
@@ -49,6 +50,7 @@ export class RecordKeeper {
   /** The segments of each lane that may go when these rows of remains are saved. */
   readonly #retired = new Map<Lane, Map<SegmentId, readonly (readonly [Group, string])[]>>();
   #isWorking = false;
+  #leftoversDueMs = 0;
   #isClosed = false;
 
   constructor(parts: KeeperParts) {
@@ -93,7 +95,7 @@ export class RecordKeeper {
     const needsSurvey =
       cuts.some(([{ group }, { end }]) => this.#isStale(FRESH.forCut) || !this.#covers(group, end)) ||
       removals.some(([{ groups }, segment]) => groups.some((group) => !this.#covers(group, group.indexes.endOf(segment)))) ||
-      (areSettingsConfirmed && this.#isStale(FRESH.forSweep) && this.#groups.some(hasLeftovers));
+      (areSettingsConfirmed && this.#isStale(FRESH.forSweep) && this.#findsLeftovers());
     if (!needsSurvey && cuts.length + removals.length === 0) return;
     this.#isWorking = true;
     const pace = new Pace((resume) => this.#parts.whenReadable(() => this.#later(readers, resume)));
@@ -119,6 +121,14 @@ export class RecordKeeper {
 
   #isPostponed(partition: Partition): boolean {
     return this.#parts.clock.monotonicMs() < (this.#postponed.get(partition) ?? 0);
+  }
+
+  /** Most nodes have none, and looking into every log group is too slow for each tick. */
+  #findsLeftovers(): boolean {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs < this.#leftoversDueMs) return false;
+    this.#leftoversDueMs = nowMs + LEFTOVERS_EVERY_MS;
+    return this.#groups.some(hasLeftovers);
   }
 
   #isStale({ ms, times }: { readonly ms: number; readonly times: number }): boolean {

@@ -302,8 +302,10 @@ export class WriteAheadLog {
     writeHead(this.#memory, from, end, { salt: this.salt, number, settled: this.#settled });
     this.#isWriting = true;
     const { spareTime } = this.#options;
-    spareTime?.noteWrite();
-    this.#file.write(from, end - from, spareTime?.hasAny === true, (error) => {
+    const mayBlock = spareTime?.hasAny === true;
+    const beganMs = performance.now();
+    this.#file.write(from, end - from, mayBlock, (error) => {
+      spareTime?.noteWrite(mayBlock ? 0 : performance.now() - beganMs);
       this.#isWriting = false;
       if (error === null) {
         half.end = end;

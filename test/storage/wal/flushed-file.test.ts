@@ -27,10 +27,10 @@ for (const [name, native] of Object.entries(KINDS))
   });
 
 test('spare time: a thread has some while each of its steps leads to a write, or nothing happens', () => {
-  const time = new SpareTime();
+  const time = new SpareTime(() => ({ idle: 0, active: 0 }));
   const afterTick = (steps: number, writes: number): boolean => {
     time.noteSteps(steps);
-    for (let i = 0; i < writes; i += 1) time.noteWrite();
+    for (let i = 0; i < writes; i += 1) time.noteWrite(0);
     time.onTick();
     return time.hasAny;
   };
@@ -38,4 +38,18 @@ test('spare time: a thread has some while each of its steps leads to a write, or
     [afterTick(0, 0), afterTick(200, 200), afterTick(100, 1), afterTick(5, 0), afterTick(2000, 2000)],
     [true, true, false, true, false],
   );
+});
+
+test('spare time: a thread has some if it would be idle for half of the time with its flushes', () => {
+  const loop = { idle: 0, active: 0 };
+  const time = new SpareTime(() => ({ ...loop }));
+  const afterTick = (activeMs: number, delegatedMs: number): boolean => {
+    loop.active += activeMs;
+    loop.idle += 100 - activeMs;
+    time.noteSteps(500);
+    time.noteWrite(delegatedMs);
+    time.onTick();
+    return time.hasAny;
+  };
+  assert.deepEqual([afterTick(20, 29), afterTick(49, 0), afterTick(51, 0), afterTick(20, 31)], [true, true, false, false]);
 });

@@ -10,7 +10,7 @@ import type { ShardParts } from './parts.js';
     records of other rings:  engines | transport.submit | release the rings' space    | flush | submit what relief brought
     a commit of the journal: engines | transport.submit                               | flush | submit
     gathered deliveries:     engines | transport.submit                               | flush | submit
-    the tick of 100 ms:      engines | transport.submit                               | flush | submit
+    a step of the tick:      engines | transport.submit                               | flush | submit
 
   `flush`: rows of sessions and queues, what goes to other shards, and what goes to the journal, each together.
 
@@ -30,6 +30,10 @@ export class Turns {
   #isSpareScheduled = false;
   #isDeliverySoon = false;
   #isClosed = false;
+  /** What is left of the last tick. */
+  #tickSteps: (() => void)[] = [];
+  /** Whether there was a turn since the last tick, other than its steps. If not, the next tick is one turn, which costs less. */
+  #hasWorked = false;
   /** Ends the pause in which deliveries are gathered. */
   #pauseTimer: Timer | null = null;
 
@@ -66,6 +70,7 @@ export class Turns {
   /** No turn begins after this, but for what the transport still has. */
   close(): void {
     this.#isClosed = true;
+    this.#tickSteps = [];
     this.#pauseTimer?.cancel();
     this.#doorbell?.close();
   }
@@ -73,8 +78,12 @@ export class Turns {
   /** Runs `work` as a turn of its own: what it changes is delivered and acknowledged, and may append more. */
   run(work: () => void): void {
     if (this.#isClosed) return;
+    this.#noteWork();
+    this.#runTurn(work);
+  }
+
+  #runTurn(work: () => void): void {
     const { transport, links, engine, journal } = this.#parts;
-    this.onWork();
     engine.beginTurn();
     work();
     links.closeBatches?.();
@@ -91,7 +100,7 @@ export class Turns {
   workRings(): void {
     if (this.#isScheduled || this.#isClosed || this.holdsRings) return;
     const { transport, rings, links, engine, journal, spareTime } = this.#parts;
-    this.onWork();
+    this.#noteWork();
     spareTime.noteSteps(1);
     engine.beginTurn();
     rings?.receive();
@@ -107,30 +116,45 @@ export class Turns {
     if (rings?.hasWork || (!this.#isScheduled && this.#doorbell?.sleep() === false)) this.#workSoon();
   }
 
-  /** Every 100 ms. */
+  /** Every 100 ms. All of its work takes milliseconds, which would be the p99 of a light load, so clients are served between its steps. */
   onTick(): void {
     const { engine, connections, broker, transport, links, clock, journal, auth, spareTime } = this.#parts;
+    while (this.#tickSteps.length > 0) this.#takeTickStep();
     spareTime.onTick();
-    const nowMs = clock.nowMs();
-    engine.beginTurn();
-    connections.onTick();
-    engine.onTick(nowMs);
-    auth.onTick();
-    broker.onTick(nowMs);
-    links.closeBatches?.();
-    transport.submit();
-    journal.onTick(nowMs);
-    engine.endTurn();
-    links.flush();
-    journal.flush();
-    transport.submit();
-    engine.context.gathering.onWritten();
-    this.#scheduleNext();
+    const steps = [
+      () => connections.onTick(),
+      () => engine.onTick(clock.nowMs()),
+      () => {
+        auth.onTick();
+        broker.onTick(clock.nowMs());
+        links.closeBatches?.();
+        transport.submit();
+        journal.onTick(clock.nowMs());
+      },
+    ];
+    const takeAll = (): void => {
+      for (const step of steps) step();
+    };
+    this.#tickSteps = this.#hasWorked ? steps : [takeAll];
+    this.#hasWorked = false;
+    this.#takeTickStep();
+  }
+
+  #noteWork(): void {
+    this.#hasWorked = true;
+    this.onWork();
+  }
+
+  #takeTickStep(): void {
+    const step = this.#tickSteps.shift();
+    if (step === undefined) return;
+    this.#runTurn(step);
+    if (this.#tickSteps.length > 0) this.#parts.platform.loop.soon(() => this.#takeTickStep());
   }
 
   #onRows(rowCount: number): void {
     const { connections, transport, links, engine, journal, spareTime } = this.#parts;
-    this.onWork();
+    this.#noteWork();
     spareTime.noteSteps(rowCount);
     engine.beginTurn();
     connections.dispatch(transport.rows, rowCount);
