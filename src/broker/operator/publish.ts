@@ -7,7 +7,7 @@ import { callerIn } from '../topics/gate/ports.js';
 import { isKept } from '../topics/gate/storage.js';
 import { faultOfFrame, isForgedEvent } from '../topics/intake/frame-checks.js';
 import { intakeOn } from '../topics/intake/ports.js';
-import { isTopicName } from '../topics/names/topic-syntax.js';
+import { isTooDeep, isTopicName } from '../topics/names/topic-syntax.js';
 import { APPENDED } from '../topics/publish/appended.js';
 import { logFrame } from '../topics/publish/log-publish.js';
 import { isSetApart } from '../topics/publish/set-apart.js';
@@ -33,7 +33,17 @@ export interface OperatorMessage {
 
 /** unheard: taken, but nobody is subscribed and no stream keeps it. */
 export type OperatorPublished =
-  'published' | 'unheard' | 'no-tenant' | 'bad-topic' | 'reserved' | 'not-stored' | 'too-large' | 'invalid' | 'over-rate' | 'storage-quota';
+  | 'published'
+  | 'unheard'
+  | 'no-tenant'
+  | 'bad-topic'
+  | 'too-deep'
+  | 'reserved'
+  | 'not-stored'
+  | 'too-large'
+  | 'invalid'
+  | 'over-rate'
+  | 'storage-quota';
 
 /** Answers when it is durable, where it goes to a log, and kept, where it is to be retained. */
 function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {
@@ -61,6 +71,7 @@ function takeMessage(context: ShardContext, message: OperatorMessage, done: Publ
   const topic = Buffer.from(message.topic);
   if (!context.tenants.facts.has(tenant)) return 'no-tenant';
   if (!isTopicName(message.topic) || isRoutingName(message.topic) || topic.length > FIELD_BYTES_MAX) return 'bad-topic';
+  if (isTooDeep(topic, 0, topic.length, context.limits.topicLevelsMax)) return 'too-deep';
   const frame = frameOf(message, topic);
   if (frame.length > context.limits.packetBytesMax) return 'too-large';
   takeFrame(context, null, topic, frame, 5);

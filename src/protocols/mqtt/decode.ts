@@ -1,4 +1,4 @@
-import { type ISubscribePacket, type Packet, type Parser, parser } from 'mqtt-packet';
+import { type Packet, type Parser, parser } from 'mqtt-packet';
 import { checkFilter, fullFilter } from '../../broker/topics/names/topic-syntax.js';
 import { PACKET, PROPERTY, type ProtocolVersion } from '../../wire/frame/constants.js';
 import { malformed, protocolError } from '../../wire/frame/violation.js';
@@ -6,16 +6,9 @@ import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import { FIRST_BYTE, REASON } from './constants.js';
 import { decodeConnect } from './decode-connect.js';
-import { checkAuth, checkEnd, checkPacketId, checkSubscribe, checkUnsubscribe, readProperties, textOf } from './grammar.js';
-import type {
-  AckPacket,
-  AuthPacket,
-  ClientPacket,
-  DisconnectPacket,
-  SubscribePacket,
-  SubscriptionFields,
-  UnsubscribePacket,
-} from './packets.js';
+import { decodeSubscribe, NO_LEVEL_LIMIT } from './decode-subscribe.js';
+import { checkAuth, checkEnd, checkPacketId, checkUnsubscribe, readProperties, textOf } from './grammar.js';
+import type { AckPacket, AuthPacket, ClientPacket, DisconnectPacket, UnsubscribePacket } from './packets.js';
 
 /*
   From one complete frame to a packet, in two steps: our grammar checks every byte (grammar.ts, properties.ts), then mqtt-packet makes
@@ -28,10 +21,8 @@ import type {
     binary fields are views of its input      copied
 
   Acknowledgements and DISCONNECT are read here without it: they are a number or two, and it refuses DISCONNECT codes that only a
-  server may send, though a client that leaves has left. CONNECT is in decode-connect.ts.
+  server may send, though a client that leaves has left. CONNECT and SUBSCRIBE have files of their own.
 */
-
-const NO_LEVEL_LIMIT = Number.MAX_SAFE_INTEGER; // How deep a filter may be, the session decides by its settings.
 
 /**
  * Decodes the frame at `offset`, which is `length` bytes long.
@@ -69,7 +60,7 @@ function decodeFrame(reader: WireReader, offset: number, version: ProtocolVersio
     case PACKET.pubcomp:
       return decodeAck(reader, version, 'pubcomp');
     case PACKET.subscribe:
-      return decodeSubscribe(reader, offset, version);
+      return decodeSubscribe(reader, version);
     case PACKET.unsubscribe:
       return decodeUnsubscribe(reader, offset, version);
     case PACKET.pingreq:
@@ -95,35 +86,6 @@ function checkFlags(type: number, flags: number, version: ProtocolVersion): void
   const flagsWanted = hasQos1 ? 0x02 : 0x00;
   if (flags === flagsWanted || (version === 3 && (!hasQos1 || (flags & 0x06) === flagsWanted))) return;
   throw malformed('invalid reserved flags in the fixed header');
-}
-
-function decodeSubscribe(reader: WireReader, offset: number, version: ProtocolVersion): SubscribePacket {
-  checkSubscribe(reader, version);
-  const packet = parseFrame(copyFrame(reader, offset), version);
-  if (packet.cmd !== 'subscribe') throw malformed('the packet decodes to an unexpected type');
-  return {
-    type: 'subscribe',
-    packetId: packet.messageId ?? 0,
-    identifier: packet.properties?.subscriptionIdentifier ?? 0,
-    subscriptions: packet.subscriptions.map(subscriptionOf),
-  };
-}
-
-function subscriptionOf(fields: ISubscribePacket['subscriptions'][number]): SubscriptionFields {
-  const check = checkFilter(fields.topic, NO_LEVEL_LIMIT);
-  if (check === 'malformed') throw malformed('a topic filter is malformed');
-  if (check === 'shared' && fields.nl === true) throw protocolError('No Local is not allowed on a shared subscription'); // MQTT-3.8.3-4
-  return {
-    filter: fullFilter(fields.topic),
-    qos: fields.qos,
-    noLocal: fields.nl === true,
-    retainAsPublished: fields.rap === true,
-    retainHandling: retainHandlingOf(fields.rh),
-  };
-}
-
-function retainHandlingOf(value: number | undefined): 0 | 1 | 2 {
-  return value === 1 || value === 2 ? value : 0;
 }
 
 function decodeUnsubscribe(reader: WireReader, offset: number, version: ProtocolVersion): UnsubscribePacket {
@@ -200,7 +162,7 @@ function decodeDisconnect(reader: WireReader, version: ProtocolVersion): Disconn
 function copyFrame(reader: WireReader, offset: number): Buffer {
   const frame = Buffer.from(reader.bytes.subarray(offset, reader.end));
   const type = frame[0] >> 4;
-  if (type === PACKET.subscribe || type === PACKET.unsubscribe) frame[0] = (type << 4) | (FIRST_BYTE.pubrel & 0x0f);
+  if (type === PACKET.unsubscribe) frame[0] = (type << 4) | (FIRST_BYTE.pubrel & 0x0f);
   return frame;
 }
 

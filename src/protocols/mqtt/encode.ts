@@ -1,6 +1,6 @@
 import { generate, type IAuthPacket, type IConnackPacket, type IDisconnectPacket, type Packet, writeToStream } from 'mqtt-packet';
 import { assert } from '../../base/assert.js';
-import { FIELD_BYTES_MAX, type ProtocolVersion } from '../../wire/frame/constants.js';
+import { FIELD_BYTES_MAX, PACKET, type ProtocolVersion } from '../../wire/frame/constants.js';
 import { FIRST_BYTE, REASON } from './constants.js';
 import { connackCodeFor, NO_CONNACK } from './errors.js';
 
@@ -76,10 +76,18 @@ export interface CodesFields {
   readonly maxBytes: number;
 }
 
+/** With so many codes the remaining length takes one byte. */
+const SHORT_SUBACK_CODES_MAX = 124;
+
 export function encodeSuback(fields: CodesFields): Uint8Array {
   const { version, packetId: messageId, reasonString, maxBytes } = fields;
   // MQTT 3.1.1 §3.9.3 knows one code for failure.
   const granted = version === 5 ? [...fields.codes] : fields.codes.map((code) => Math.min(code, REASON.unspecifiedError));
+  // Devices subscribe at each connection, and get this short form.
+  if (reasonString === null && granted.length <= SHORT_SUBACK_CODES_MAX) {
+    const body = version === 5 ? [messageId >>> 8, messageId & 0xff, 0, ...granted] : [messageId >>> 8, messageId & 0xff, ...granted];
+    return fitting(maxBytes, new Uint8Array([PACKET.suback << 4, body.length, ...body]));
+  }
   return withReason(maxBytes, version, reasonString, (properties) => ({ cmd: 'suback', messageId, granted, ...properties }));
 }
 

@@ -7,30 +7,12 @@ import { scanUtf8, TEXT_HAS_NUL, TEXT_MALFORMED } from '../../wire/utf8.js';
 import { REASON } from './constants.js';
 
 /*
-  The strict grammar of everything a client may send but CONNECT and PUBLISH. Each function walks the body of one packet from the
+  The strict grammar of everything a client may send but CONNECT, SUBSCRIBE and PUBLISH. Each function walks the body of one packet from the
   reader's position to its end and throws ProtocolViolation (or the reader's WireViolation) at the first fault. What passes here,
   mqtt-packet may turn into values: it does not check UTF-8, duplicates, ranges or what follows the last field.
 
   string => length:u16 utf8{length}     binary => length:u16 byte{length}     properties: see properties.ts
 */
-
-/*
-  SUBSCRIBE => packet_id:u16 [properties] {filter:string options:u8}+                    MQTT 5.0 §3.8
-
-  options: 0 0 | retain_handling (2 bits) | retain_as_published | no_local | qos (2 bits); MQTT 3: QoS alone
-*/
-export function checkSubscribe(reader: WireReader, version: ProtocolVersion): void {
-  checkPacketId(reader);
-  if (version === 5) readProperties(reader, PACKET.subscribe);
-  if (reader.remaining === 0) throw protocolError('SUBSCRIBE has no topic filter'); // MQTT-3.8.3-2
-  while (reader.remaining > 0) {
-    skipName(reader);
-    const options = reader.readU8();
-    if ((options & (version === 5 ? 0xc0 : 0xfc)) !== 0) throw malformed('reserved subscription options are set'); // MQTT-3.8.3-5
-    if ((options & 0x03) === 3) throw protocolError('a subscription asks for QoS 3');
-    if ((options & 0x30) === 0x30) throw protocolError('retain handling is 3');
-  }
-}
 
 /*
   UNSUBSCRIBE => packet_id:u16 [properties] {filter:string}+                             MQTT 5.0 §3.10

@@ -58,7 +58,7 @@ export function refusePublish(context: MqttContext, connection: MqttConnection, 
       reasonForCause(cause),
       cause === CAUSE.storageFull
         ? 'the storage quota of the tenant is used up'
-        : 'the topic has a non-character, or is not a valid $delayed topic',
+        : 'the topic has a non-character or too many levels, or is not a valid $delayed topic',
     );
   else onPublishRefused(context, connection, cause === CAUSE.notAuthorized ? context.limits.offer.denialCode : reasonForCause(cause));
 }

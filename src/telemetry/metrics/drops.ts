@@ -33,6 +33,7 @@ export const DROP = {
   eventNotStored: 47,
   retention: 48,
   inDoubt: 49,
+  topicTooDeep: 50,
 } as const;
 
 /* Slots of the row COUNT.protocolDrops. */
@@ -216,6 +217,12 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     of: 'publish',
     sentence: 'it was a client event whose topic under $SYS would be longer than 65,535 bytes',
     settings: [],
+  },
+  topicTooDeep: {
+    reason: 'topic-too-deep',
+    of: 'publish',
+    sentence: 'its topic had more levels than the broker allows',
+    settings: ['mqtt.topic_levels_max'],
   },
   receiverRefused: {
     reason: 'receiver-refused',

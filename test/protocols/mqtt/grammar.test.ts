@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connackVersionOf, decodeConnect } from '../../../src/protocols/mqtt/decode-connect.js';
-import { checkAuth, checkSubscribe, checkUnsubscribe } from '../../../src/protocols/mqtt/grammar.js';
+import { decodeSubscribe } from '../../../src/protocols/mqtt/decode-subscribe.js';
+import { checkAuth, checkUnsubscribe } from '../../../src/protocols/mqtt/grammar.js';
 import { WireReader } from '../../../src/wire/reader.js';
 import { WireViolation } from '../../../src/wire/violation.js';
 import { bytesOf, frame, violates } from './frames.js';
@@ -85,19 +86,19 @@ test('a refused CONNECT is answered in a form its sender knows', () => {
 });
 
 test('SUBSCRIBE: reserved options are malformed, impossible ones a protocol error', () => {
-  for (const options of ['40', '80', 'f0']) violates(() => checkSubscribe(body(`0001 00 s'p' ${options}`), 5), 0x81, options);
-  for (const options of ['03', '30', '33']) violates(() => checkSubscribe(body(`0001 00 s'p' ${options}`), 5), 0x82, options);
-  for (const options of ['04', '08', '10', '20', '80']) violates(() => checkSubscribe(body(`0001 s'p' ${options}`), 4), 0x81, options);
-  violates(() => checkSubscribe(body("0001 s'p' 03"), 4), 0x82);
+  for (const options of ['40', '80', 'f0']) violates(() => decodeSubscribe(body(`0001 00 s'p' ${options}`), 5), 0x81, options);
+  for (const options of ['03', '30', '33']) violates(() => decodeSubscribe(body(`0001 00 s'p' ${options}`), 5), 0x82, options);
+  for (const options of ['04', '08', '10', '20', '80']) violates(() => decodeSubscribe(body(`0001 s'p' ${options}`), 4), 0x81, options);
+  violates(() => decodeSubscribe(body("0001 s'p' 03"), 4), 0x82);
 });
 
 test('SUBSCRIBE and UNSUBSCRIBE: an identifier, and at least one filter', () => {
-  violates(() => checkSubscribe(body("0000 s'p' 00"), 4), 0x82);
-  violates(() => checkSubscribe(body('0001'), 4), 0x82);
-  violates(() => checkSubscribe(body('0001 00'), 5), 0x82);
+  violates(() => decodeSubscribe(body("0000 s'p' 00"), 4), 0x82);
+  violates(() => decodeSubscribe(body('0001'), 4), 0x82);
+  violates(() => decodeSubscribe(body('0001 00'), 5), 0x82);
   violates(() => checkUnsubscribe(body('0001 00'), 5), 0x82);
   violates(() => checkUnsubscribe(body("0000 s'a'"), 4), 0x82);
-  assert.throws(() => checkSubscribe(body("0001 s'p'"), 4), WireViolation);
+  assert.throws(() => decodeSubscribe(body("0001 s'p'"), 4), WireViolation);
   assert.throws(() => checkUnsubscribe(body("0001 0002 'a'"), 4), WireViolation);
 });
 

@@ -32,6 +32,14 @@ export function isTopicName(text: string): boolean {
   return text.length > 0 && fitsName(text) && !text.includes('#') && !text.includes('+') && !hasDisallowedCodePoint(text);
 }
 
+/** Whether the topic name between two offsets has more levels than allowed. Most names are too short for that, and are not read. */
+export function isTooDeep(bytes: Uint8Array, from: number, to: number, levelsMax: number): boolean {
+  if (to - from < levelsMax) return false;
+  let levels = 1;
+  for (let at = from; at < to; at += 1) if (bytes[at] === SLASH) levels += 1;
+  return levels > levelsMax;
+}
+
 /** A filter as it is known from here on: `$queue/...` is a shared one. */
 export function fullFilter(text: string): string {
   return text.startsWith(QUEUE_PREFIX) ? SHARE_PREFIX + text : text;

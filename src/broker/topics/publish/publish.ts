@@ -18,6 +18,7 @@ import { isKept } from '../gate/storage.js';
 import { isForgedEvent } from '../intake/frame-checks.js';
 import { splitRun } from '../intake/split-run.js';
 import { mayBeInvalid, type RunNote } from '../intake/verdicts.js';
+import { isTooDeep } from '../names/topic-syntax.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { PublishedTopics } from '../observe/published-topics.js';
 import { UNNUMBERED } from '../routes/cluster/topic-cache.js';
@@ -68,6 +69,8 @@ function take(context: ShardContext, connection: TopicConnection, topic: TopicId
   const to = behindTopicOf(bytes, offset);
   if (connection.published === null) connection.published = new PublishedTopics(topic, run);
   else connection.published.note(topic, run, context.nowMs);
+  if (isTooDeep(bytes, from, to, context.limits.topicLevelsMax))
+    return refused(context, connection, run.topic, 'topicTooDeep', CAUSE.topicInvalid);
   if (isSetApartBytes(bytes, from, to)) return takeSetApart(context, connection, run.topic, tenant);
   if (!mayPublish(context, sessionOf(connection), topic, run))
     return refused(context, connection, run.topic, 'publisherDenied', CAUSE.notAuthorized);

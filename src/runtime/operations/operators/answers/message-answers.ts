@@ -7,6 +7,7 @@ import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
 export const REFUSALS: Readonly<Record<Exclude<OperatorPublished, 'published' | 'unheard'>, () => BrokerError>> = {
   'no-tenant': () => new BrokerError('RMQ-1023', '(the tenant does not exist)', { cure: 'List the tenants with `robust-ctl tenant list`' }),
+  'too-deep': () => new BrokerError('RMQ-1036', '(topic: it has more levels than mqtt.topic_levels_max allows)'),
   'bad-topic': () => new BrokerError('RMQ-1036', '(topic: not a valid topic name)'),
   reserved: () => new BrokerError('RMQ-1036', '(topic: topics that are reserved for the broker and $delayed topics are not allowed here)'),
   'too-large': () => new BrokerError('RMQ-1036', '(payload: the packet would be longer than mqtt.packet_bytes_max)'),
