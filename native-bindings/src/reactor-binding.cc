@@ -10,6 +10,7 @@
 #include "external-buffer.h"
 #include "output-parts.h"
 #include "owned.h"
+#include "moved-connections.h"
 #include "reactor.h"
 #include "topic-binding.h"
 
@@ -265,6 +266,30 @@ napi_value adoptArrivalOf(Arguments& arguments, ReactorBinding* binding) {
   return toNumber(arguments.env(), static_cast<double>(binding->reactor()->adoptStream(std::move(stream), early, payload, options)));
 }
 
+// (connection, frame) => a token, or 0
+napi_value detachOf(Arguments& arguments, ReactorBinding* binding) {
+  Connection* connection = connectionAt(arguments, binding, 0);
+  size_t length = 0;
+  const uint8_t* frame = arguments.array<const uint8_t>(1, napi_uint8_array, length);
+  arguments.require(length > 0 && length <= Reactor::readBytesMax, "a first frame is empty or too long");
+  if (!arguments.isGood()) return nullptr;
+  return toNumber(arguments.env(), static_cast<double>(binding->reactor()->detach(*connection, frame, static_cast<uint32_t>(length))));
+}
+
+// (token, ...options)
+napi_value attachOf(Arguments& arguments, ReactorBinding* binding) {
+  uint64_t token = static_cast<uint64_t>(arguments.integer(0, 1, int64_t{1} << 53));
+  ConnectionOptions options = optionsAt(arguments, 1, binding->reactor()->frameBytesMax());
+  return arguments.isGood() ? toNumber(arguments.env(), static_cast<double>(binding->reactor()->attach(token, options))) : nullptr;
+}
+
+// (token)
+napi_value closeDetachedOf(Arguments& arguments, ReactorBinding*) {
+  uint64_t token = static_cast<uint64_t>(arguments.integer(0, 1, int64_t{1} << 53));
+  if (arguments.isGood()) closeParkedConnection(token);
+  return nullptr;
+}
+
 napi_value connectOf(Arguments& arguments, ReactorBinding* binding) {
   std::string address = arguments.text(0);
   bool isV6 = arguments.boolean(1);
@@ -415,7 +440,7 @@ napi_value tickOf(Arguments& arguments, ReactorBinding* binding) { return toNumb
   X(start) X(close) X(submit) X(drain) X(adopt) X(adoptArrival) X(connect) X(openVirtual) X(pushVirtual) X(serveVirtual) X(acknowledgeOutput) X(closeVirtual) X(setList) \
   X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(takesPayload) X(sendPayload) \
   X(sendWithFiles) X(tick) \
-  X(setFrameLimit) X(grantInput) X(takeHugeFrame) X(isPaused) X(setOutputBudget) X(maintain)
+  X(detach) X(attach) X(closeDetached) X(setFrameLimit) X(grantInput) X(takeHugeFrame) X(isPaused) X(setOutputBudget) X(maintain)
 
 namespace methods {
 #define X(name) ROBUST_METHOD(name)

@@ -12,6 +12,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "moved-connections.h"
+
 namespace robust {
 
 namespace {
@@ -94,6 +96,7 @@ void Reactor::close(std::function<void()> onReleased) {
     connection.carry.release();
     output_.releasePending(connection);
   }
+  closeParkedConnections(this);
   if (poll_ != nullptr) uv_poll_stop(poll_);
   ::close(epoll_);
   epoll_ = -1;
@@ -144,6 +147,28 @@ int64_t Reactor::adoptStream(std::unique_ptr<Stream> stream, const uint8_t* earl
     connection.isHeld = true;
     markReady(connection);
   }
+  return id;
+}
+
+uint64_t Reactor::detach(Connection& connection, const uint8_t* frame, uint32_t length) {
+  bool isSound = connection.fd >= 0 && !connection.isHungUp && !connection.isFaulted && !connection.isPeerDone;
+  if (!connection.awaitsAdmission() || !isSound || connection.pending.length > 0 || connection.firstSegment != noSegment) return 0;
+  MovedConnection moved{std::move(connection.stream), std::vector<uint8_t>(frame, frame + length)};
+  if (moved.stream == nullptr) moved.stream = std::make_unique<Stream>(connection.fd);
+  if (connection.carry.length > 0) moved.input.insert(moved.input.end(), connection.carry.front(), connection.carry.front() + connection.carry.length);
+  unwatch(connection);
+  connection.fd = -1;
+  memory_.counters[COUNTER_FRAMES_IN] -= 1;
+  closeNow(connection, CLOSE_BY_US, 0);
+  return parkConnection(this, std::move(moved));
+}
+
+int64_t Reactor::attach(uint64_t token, const ConnectionOptions& options) {
+  MovedConnection moved = takeConnection(token);
+  if (moved.stream == nullptr) return -1;
+  double bytesIn = memory_.counters[COUNTER_BYTES_IN];
+  int64_t id = adoptStream(std::move(moved.stream), moved.input.data(), static_cast<uint32_t>(moved.input.size()), options);
+  memory_.counters[COUNTER_BYTES_IN] = bytesIn;  // The sender has counted them.
   return id;
 }
 

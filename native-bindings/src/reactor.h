@@ -84,6 +84,10 @@ class Reactor {
   int64_t adopt(int fd, const ConnectionOptions& options);
   // `early` is input that was read from the stream already.
   int64_t adoptStream(std::unique_ptr<Stream> stream, const uint8_t* early, uint32_t length, const ConnectionOptions& options);
+  // Gives up a connection that awaits its admission, and reports it as closed. `frame` is its first frame. Returns a token, or 0 if it must stay.
+  uint64_t detach(Connection& connection, const uint8_t* frame, uint32_t length);
+  // Takes a connection that a reactor has detached. Its first frame comes again. Returns -1 if the token was taken before.
+  int64_t attach(uint64_t token, const ConnectionOptions& options);
   int64_t connect(const char* address, bool isV6, uint16_t port, const char* localAddress, const ConnectionOptions& options);
   int64_t openVirtual(const ConnectionOptions& options);
   bool pushVirtual(Connection& connection, const uint8_t* bytes, uint32_t length);

@@ -52,6 +52,11 @@ export interface NativeReactor {
     early: Uint8Array,
     ...options: NativeConnectionOptions
   ): number | undefined;
+  /** Gives up a gated connection after its first frame. @returns the token for `attach`, or 0 if the connection must stay. */
+  detach(connection: number, frame: Uint8Array): number | undefined;
+  /** Takes a connection that any reactor of the process has detached. @returns -1 if the token was taken before. */
+  attach(token: number, ...options: NativeConnectionOptions): number | undefined;
+  closeDetached(token: number): void;
   connect(address: string, isV6: boolean, port: number, localAddress: string, ...options: NativeConnectionOptions): number | undefined;
   openVirtual(...options: NativeConnectionOptions): number | undefined;
   pushVirtual(connection: number, bytes: Uint8Array): boolean | undefined;

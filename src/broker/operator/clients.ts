@@ -91,7 +91,7 @@ function showClient(context: ShardContext, { key }: { readonly key: string }): C
     connectedAtMs: session.claimedAtMs,
     keepAliveSeconds: Math.floor(keepAliveMsOf(connection.silenceTicksMax) / 1000),
     expirySeconds: session.expirySeconds === EXPIRY_NEVER ? null : session.expirySeconds,
-    subscriptions: context.broker.subscriptionsOf(session).length,
+    subscriptions: context.broker.subscriptionCountOf(session),
     queued: session.queue?.length ?? 0,
     inFlight: session.outbound?.inFlight ?? 0,
     outputBytes: context.transport.outputBytesOf(connection.id),

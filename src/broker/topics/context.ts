@@ -45,7 +45,7 @@ import type { ReplayLogs } from './replay/ports.js';
 import type { RetainedStream } from './retained/outgoing-batches.js';
 import { ClusterRoutes } from './routes/cluster/cluster-routes.js';
 import type { Deliveries, Plans } from './routes/ports.js';
-import type { Holder } from './sessions/ports.js';
+import type { Holder, SessionPlaces } from './sessions/ports.js';
 import type { IsKeptFrom } from './shared/member-choice.js';
 import { SharedFront } from './shared/shared-front.js';
 import type { Partitions } from './streams/ports.js';
@@ -90,6 +90,8 @@ export interface BrokerParts {
   readonly overload: OverloadLimits;
   /** Only the simulator sets them, because its few clients would never cause a pause. */
   readonly pauseRules?: PauseRules | undefined;
+  /** Null if connections cannot move between the fronts. */
+  readonly sessionPlaces?: SessionPlaces | null;
   /** Null: it is not measured how long deliveries take. */
   readonly slow: SlowSettings | null;
 }

@@ -30,7 +30,7 @@ import { GroupPartitions } from './streams/group-partitions.js';
 /** Makes the parts of the context that need the context themselves. The plans come first, because they must hear of every filter. */
 export function openFeatures(
   context: ShardContext,
-  parts: Pick<BrokerParts, 'overload' | 'retained' | 'pauseRules'>,
+  parts: Pick<BrokerParts, 'overload' | 'retained' | 'pauseRules' | 'sessionPlaces'>,
   leaderOf: (group: GroupId) => number,
 ): ContextFeatures {
   const { transport, outbox, peers, broker, limits } = context;
@@ -51,7 +51,7 @@ export function openFeatures(
       largeLoads: new LargeLoads(context),
     },
     homes: new SessionHomes(context),
-    holder: new SessionHolder(context),
+    holder: new SessionHolder(context, parts.sessionPlaces ?? null),
     cursors: new FrontCursors(context, new BacklogSurvey((key) => viewOfSleeping(context, key)?.session.durable ?? null)),
     publishes: new Publishes(transport, {
       receipts,

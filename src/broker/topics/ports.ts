@@ -131,7 +131,13 @@ export interface Broker<S> {
   unsubscribe(subscriber: S, filters: readonly string[]): readonly boolean[];
   /** Takes away everything a subscriber had: its session ended or moved. */
   forget(subscriber: S): void;
+  /** Copies all subscriptions, of which a gateway has thousands. A step that concerns few of them must not call it. */
   subscriptionsOf(subscriber: S): readonly SubscribeRequest[];
+  /** Is no copy, so the subscriptions must not change while the caller iterates. */
+  filtersOf(subscriber: S): Iterable<string>;
+  subscriptionCountOf(subscriber: S): number;
+  /** The sum of the lengths of the subscriber's filters. */
+  filterCharactersOf(subscriber: S): number;
   /** How a subscriber gets the messages of a routing name by those of its subscriptions that are meant; null: not at all. Routes say it of all. */
   receiverOf(subscriber: S, routing: string, isMeant: (subscription: HeldSubscription) => boolean): Receiver<S> | null;
   /** No subscription of this shard has a later `sinceMs`. */

@@ -270,6 +270,10 @@ export class ShardBroker<S> implements Broker<S> {
     return this.#subscriptions.of(subscriber).map(({ filter, options }) => ({ filter, options }));
   }
 
+  filtersOf: Broker<S>['filtersOf'] = (subscriber) => this.#subscriptions.filtersOf(subscriber);
+  subscriptionCountOf: Broker<S>['subscriptionCountOf'] = (subscriber) => this.#subscriptions.countOf(subscriber);
+  filterCharactersOf: Broker<S>['filterCharactersOf'] = (subscriber) => this.#subscriptions.charactersOf(subscriber);
+
   receiverOf: Broker<S>['receiverOf'] = (subscriber, routing, isMeant) => this.#subscriptions.receiverOf(subscriber, routing, isMeant);
 
   firstRetained: Broker<S>['firstRetained'] = (filter) => this.retained.first(filter);

@@ -13,7 +13,7 @@ import { type AutoSubscription, groupAutoSubscriptions } from './auto-subscribe.
 import { endConnection, refuseConnect } from './close.js';
 import { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';
-import { MqttContext, type MqttParts } from './context.js';
+import { type ConnectionMoves, MqttContext, type MqttParts } from './context.js';
 import { fanOutOf, fanOutToOne } from './fan-out.js';
 import { onRows } from './hot-path.js';
 import { CONNECT_BYTES_MAX } from './limits.js';
@@ -84,6 +84,10 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     this.#context.onReleased = tell;
   }
 
+  set moves(moves: ConnectionMoves) {
+    this.#context.moves = moves;
+  }
+
   get connectionCount(): number {
     return this.#context.connectionCount;
   }
@@ -97,7 +101,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     context.shard.observers.rates.begin(connection, context.shard.clock.monotonicMs());
     context.counts[COUNT.connections + opened.listener] += 1;
     context.connectionCount += 1;
-    context.counts[COUNT.connectionsAccepted] += 1;
+    if (context.moves?.hasMoved(connection) !== true) context.counts[COUNT.connectionsAccepted] += 1;
     context.silence.schedule(connection, context.transport.now() + Math.ceil(context.limits.connectTimeoutMs / MS_PER_TICK));
     // Over the limit nobody is read: a CONNECT would only cost us. The close tells.
     if (context.connectionsOfNode() > context.limits.connectionsMax) {

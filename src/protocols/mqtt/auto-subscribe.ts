@@ -68,14 +68,13 @@ export function groupAutoSubscriptions(rules: readonly AutoSubscription[]): Read
 
 function requestsFor(context: MqttContext, session: MqttSession, rules: readonly AutoSubscription[]): SubscribeRequest[] {
   const names = namesOf(session);
-  const known = new Map(context.shard.broker.subscriptionsOf(session).map(({ filter, options }) => [filter, options]));
   const requests: SubscribeRequest[] = [];
   let left = subscriptionsLeft(context.shard, context.shard.tenantOf(session.tenant));
   for (const rule of rules) {
     const filter = fillPlaceholders(rule.filter, names);
     if (filter === null) continue; // It is about clients that have such a name.
     const fields = fieldsOf(rule, fullFilter(filter));
-    const had = known.get(routingFilter(session.tenant, fields.filter));
+    const had = context.shard.broker.subscriptionOf(session, routingFilter(session.tenant, fields.filter))?.options;
     if (had !== undefined && isAlike(had, fields)) continue;
     // What one session has alone, and what begins in the past, is asked for by clients.
     const isAsked = isExclusive(filter) || isReplay(filter);

@@ -25,6 +25,16 @@ export interface MqttParts {
   readonly clientEvents: ClientEvents | null;
 }
 
+/** Moves connections between the shards of a node. */
+export interface ConnectionMoves {
+  /**
+   * Sends a connection to the shard that has this session in memory, where its CONNECT is read again. Here a `closed` row follows.
+   * @returns false if the connection stays.
+   */
+  maybeMove(connection: ConnectionId, key: string, frameOffset: number, frameLength: number): boolean;
+  hasMoved(connection: ConnectionId): boolean;
+}
+
 /** The state of MQTT on one shard, handed to every verb. */
 export class MqttContext {
   /** The broker: what every protocol of the shard shares. */
@@ -48,6 +58,8 @@ export class MqttContext {
   readonly connectionsOfNode: () => number;
   /** Set by the runtime. */
   onReleased: (connection: ConnectionId) => void = () => {};
+  /** Set by the runtime, if connections can move. */
+  moves: ConnectionMoves | null = null;
   /** One deadline per connection: CONNECT, then silence. Keys are connection numbers, ticks are the transport's. */
   readonly silence: TimingWheel;
   /** Null: nobody is told what clients do. */

@@ -5,9 +5,12 @@ import { homeOf } from '../../broker/core/leadership/ports.js';
 import { topicToAsk } from '../../broker/topics/delayed/delayed-topic.js';
 import { SHED } from '../../broker/topics/flow/overload.js';
 import { enterByIdentity, enterByOrigin } from '../../broker/topics/gate/connections.js';
+import { checkFilter } from '../../broker/topics/names/topic-syntax.js';
 import { rewriteWill } from '../../broker/topics/rewrite/rewrite-names.js';
 import { connectSession } from '../../broker/topics/sessions/connect.js';
 import { chooseTenant, chooseVhost, type MqttTenantChoice } from '../../broker/topics/tenants/tenant-choice.js';
+import { COUNT } from '../../telemetry/metrics/slots.js';
+import { PACKET } from '../../wire/frame/constants.js';
 import type { Refusal } from './authenticate.js';
 import { authenticate, beginExchange, type Outcome } from './authenticate.js';
 import { refuseConnect } from './close.js';
@@ -28,7 +31,13 @@ const HELD_CONNECT_BYTES_MAX = 4096;
   CONNECT, MQTT 5.0 §3.1. The connection is `claiming` from here until no other connection has the session any more; what the client
   sent behind its CONNECT is cut only after `admit` (MQTT-3.1.4-6).
 */
-export function onConnect(context: MqttContext, connection: MqttConnection, packet: ConnectPacket, packetBytes: number): void {
+export function onConnect(
+  context: MqttContext,
+  connection: MqttConnection,
+  packet: ConnectPacket,
+  offset: number,
+  packetBytes: number,
+): void {
   assert(connection.phase === 'waiting', 'the session switch admits one CONNECT');
   connection.version = packet.version;
   connection.isBridge = packet.isBridge;
@@ -57,6 +66,13 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
     return;
   }
   const { tenant, userName, homeTenant = tenant } = choice;
+  // A trace has seen the CONNECT already.
+  const mayMove = !packet.cleanStart && choice.clientId !== '' && context.tracing === null;
+  if (mayMove && context.moves?.maybeMove(connection.id, sessionKey(tenant, choice.clientId), offset, packetBytes) === true) {
+    context.counts[COUNT.packetsReceived + PACKET.connect] -= 1; // The other shard counts it.
+    connection.phase = 'closing';
+    return;
+  }
   if (choice.clientId !== '') connection.stranger = { tenant, clientId: choice.clientId, user: userName ?? '', address: origin.address };
   if (storesEvents(context, tenant))
     connection.attempt = { tenant, clientId: choice.clientId, user: userName ?? '', address: origin.address, packet };
@@ -120,6 +136,8 @@ function refusalOf(context: MqttContext, packet: ConnectPacket): Refusal | null 
   }
   const ofWill = packet.will === null ? 0 : willRefusal(context.limits.offer, packet.will);
   if (ofWill !== 0) return { reasonCode: ofWill, sentence: 'the will message is not acceptable' };
+  if (packet.will !== null && checkFilter(packet.will.topic, context.limits.topicLevelsMax) === 'deep')
+    return { reasonCode: REASON.topicNameInvalid, sentence: 'the topic of the will has too many levels' };
   return null;
 }
 

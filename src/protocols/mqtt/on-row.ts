@@ -44,7 +44,7 @@ export function onFrame(context: MqttContext, connection: MqttConnection, offset
     return;
   }
   if (connection.phase === 'waiting') {
-    if (packet.type === 'connect') onConnect(context, connection, packet, length);
+    if (packet.type === 'connect') onConnect(context, connection, packet, offset, length);
     else endConnection(context, connection, REASON.protocolError, 'the first packet is not CONNECT');
     return;
   }

@@ -44,12 +44,13 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
       continue;
     }
     if (isReplay(fields.filter)) {
-      codes[index] = Math.min(fields.qos, context.limits.offer.qosMax);
-      replays.push(fields);
+      const hasRoom = (session.replays?.all.length ?? 0) + replays.length < context.limits.replaysMax;
+      codes[index] = hasRoom ? Math.min(fields.qos, context.limits.offer.qosMax) : REASON.quotaExceeded;
+      if (hasRoom) replays.push(fields);
       continue;
     }
     const request = requestOf(context, session, fields, packet.identifier);
-    if (left <= 0 && !context.shard.broker.subscriptionsOf(session).some(({ filter }) => filter === request.filter)) {
+    if (left <= 0 && context.shard.broker.subscriptionOf(session, request.filter) === undefined) {
       codes[index] = REASON.quotaExceeded;
       continue;
     }
@@ -79,11 +80,9 @@ function refusalWord(code: number): SubscribeRefusal | null {
   return code === REASON.quotaExceeded ? 'limit' : code === REASON.topicFilterInvalid ? 'invalid' : 'denied';
 }
 
-/** All filters of a session are one row of a table, which is written anew with each of them: thousands of 64 KiB each have no place in it. */
+/** All filters of a session are one row of a table, which has no room for thousands of 64 KiB each. */
 function hasRoomFor(context: MqttContext, session: MqttSession): boolean {
-  let length = 0;
-  for (const { filter } of context.shard.broker.subscriptionsOf(session)) length += filter.length;
-  return length < FILTERS_LENGTH_MAX;
+  return context.shard.broker.filterCharactersOf(session) < FILTERS_LENGTH_MAX;
 }
 
 /**
@@ -98,7 +97,6 @@ export function refusalOf(
 ): number {
   const replay = isReplay(given) ? parseReplay(given, context.shard.nowMs) : null;
   if (isReplay(given) && (replay === null || context.limits.replaysMax === 0)) return REASON.topicFilterInvalid;
-  if (replay !== null && (session.replays?.all.length ?? 0) >= context.limits.replaysMax) return REASON.quotaExceeded;
   const filter = replay === null ? withoutExclusive(given) : replay.filter;
   if (isExclusive(given) && (!context.limits.allowsExclusive || isExclusive(filter))) return REASON.topicFilterInvalid;
   const check = checkFilter(filter, context.limits.topicLevelsMax);
@@ -138,7 +136,7 @@ export function onUnsubscribe(context: MqttContext, connection: MqttConnection, 
   }
   const isSubscribed = (filter: string): boolean => {
     const routing = routingFilter(session.tenant, withoutExclusive(filter));
-    return context.shard.broker.subscriptionsOf(session).some((known) => known.filter === routing);
+    return context.shard.broker.subscriptionOf(session, routing) !== undefined;
   };
   const named = rewriteUnsubscribed(context.shard, session, packet.filters, isSubscribed);
   const filters = named.map((filter) => routingFilter(session.tenant, withoutExclusive(filter)));

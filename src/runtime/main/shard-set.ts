@@ -61,7 +61,7 @@ export interface ShardSetOptions {
   readonly cells: ThreadCells;
   readonly shape: JournalShape;
   readonly metadata: ShardMetadata;
-  readonly listeners: () => Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'tls'>;
+  readonly listeners: () => Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'placeCells' | 'tls'>;
   readonly audit: Pick<AuditTrail, 'onChanged'>;
   readonly spawn: SpawnShard;
   /** Without it the node is a broker by itself. */

@@ -161,6 +161,24 @@ export class NativeTransport implements Transport {
     return this.#reactor.adoptArrival(arrivals, descriptor, isWebSocket, webSocketBytes ?? NO_BYTES, ...argumentsOf(options)) ?? -1;
   }
 
+  /**
+   * Gives up a gated connection whose first frame is in this turn's rows. A `closed` row follows, but the socket stays open.
+   * @returns the token for `attach`, or 0 if the connection must stay, as a virtual one must.
+   */
+  detach(connection: ConnectionId, frameOffset: number, frameLength: number): number {
+    return this.#reactor.detach(connection, this.arena.subarray(frameOffset, frameOffset + frameLength)) ?? 0;
+  }
+
+  /** Takes a connection that any thread has detached, whose first frame then comes again. @returns -1 if it was taken before. */
+  attach(token: number, options: ConnectionOptions): ConnectionId {
+    return this.#reactor.attach(token, ...argumentsOf(options)) ?? -1;
+  }
+
+  /** Closes a detached connection, unless it was taken before. */
+  closeDetached(token: number): void {
+    this.#reactor.closeDetached(token);
+  }
+
   takeSocket(descriptor: number): Socket {
     return new Socket({ fd: descriptor, readable: true, writable: true }).setNoDelay(true);
   }

@@ -45,7 +45,7 @@ async function countTenantUsage(context: ShardContext, tenants: readonly string[
       const usage = byTenant.get(session.tenant);
       if (usage === undefined) return;
       usage.sessions += 1;
-      usage.subscriptions += broker.subscriptionsOf(session).length;
+      usage.subscriptions += broker.subscriptionCountOf(session);
     },
     null,
   );

@@ -54,10 +54,11 @@ function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queu
   return messages <= queueMessagesMax && bytes <= queueBytesMax;
 }
 
-/** Asks; `pull` follows the last answer. */
+/** Asks, unless the session has missed no push. `pull` follows the last answer. */
 export function countBacklog(context: ShardContext, session: Session): void {
   const { durable } = session;
-  if (durable === null) return;
+  if (durable === null || durable.isLive) return;
+  durable.goBehind();
   const filters = durable.positions();
   const { openedCount } = durable;
   askLeaders(context, session, durable, {
@@ -74,7 +75,8 @@ export function countBacklog(context: ShardContext, session: Session): void {
         // An answer for fewer filters would move the cursor past the messages of a new subscription.
         else if (durable.openedCount === openedCount) cursor.catchUp(end);
       }
-      durable.noteProgress();
+      // A cursor that has passed only the records of others is not worth a row: the stored one finds the same messages.
+      if (durable.lateCount > 0) durable.noteProgress();
     },
   });
 }
@@ -198,7 +200,7 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
   const isShort = backlog.messages > 0 && backlog.messages <= SAMPLE_RECORDS && backlog.bytes <= SAMPLE_BYTES_MAX;
   if (isShort) context.cursors.pulls.atOnce(() => pull(context, session));
   else pull(context, session);
-  context.cursors.lateProgress.add(session);
+  if (durable.isProgressDirty) context.cursors.lateProgress.add(session);
   session.updateReady();
   session.drain();
 }

@@ -3,7 +3,7 @@ import { topicOfFrame } from '../../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { noteRecord } from './turn.js';
+import { noteFilter, noteRecord } from './turn.js';
 
 /*
   A subscription that is replaced by one with QoS 0 loses no message by that (MQTT-3.8.4-4), though nothing is kept for QoS 0. Its filter stays indexed
@@ -25,7 +25,11 @@ export function dropDowngraded(context: ShardContext, session: Session, durable:
     if (durable.downgraded !== null) context.gathering.afterGathered(() => session.drain());
     return;
   }
-  for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
+  for (const filter of durable.downgraded ?? []) {
+    if (!durable.removeFilter(filter)) continue;
+    noteFilter(session, filter);
+    noteRecord(context, session);
+  }
   if (durable.downgraded !== null) context.plans.onSessionChanged(session);
   durable.forgetDowngraded();
 }

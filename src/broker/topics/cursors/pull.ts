@@ -107,7 +107,10 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
   const { logGroup, sequence, count, overtaken } = context.run;
   let cursor = durable.cursors.get(logGroup);
   if (cursor === undefined) {
-    if (session.slot < 0) return PUSH.left;
+    if (session.slot < 0) {
+      durable.becomeBehind();
+      return PUSH.left;
+    }
     // Its subscription is under way. What comes meanwhile is noted, or it would come again from the log.
     cursor = durable.cursorAt(logGroup, Math.min(sequence, overtaken));
     cursor.isLive = true;

@@ -24,6 +24,22 @@ export function noteRows(context: ShardContext, session: Session): void {
   noteProgress(context, session);
 }
 
+/**
+ * The client has come or gone, so the progress must list other deliveries (sessions/stored-flights.ts). The caller has it saved.
+ * @returns false if it lists none either way.
+ */
+export function noteFlights({ durable, outbound }: Session): boolean {
+  if (durable === null || !(durable.hasStoredFlights || durable.sentRetained !== null || (outbound?.inFlight ?? 0) > 0)) return false;
+  durable.noteProgress();
+  return true;
+}
+
+/** The subscription of a filter has changed, or whether its messages are kept. The caller notes the record. */
+export function noteFilter({ durable, holding }: Session, filter: string): void {
+  durable?.noteFilters();
+  holding?.amendedFilters?.add(filter);
+}
+
 /** Packet ids of QoS 2, and of what follows it: the client hears of them when the row that names them is durable. */
 export function holdPublishes(context: ShardContext, session: Session, firstPacketId: number, count: number): void {
   const { durable } = session;
@@ -44,6 +60,11 @@ export function holdRelease(context: ShardContext, session: Session, packetId: n
 /** Calls `done` when the home has committed the session's next change. It is never called if this front loses the session before that. */
 export function whenSaved({ holder }: ShardContext, session: Session, done: () => void): void {
   holder.unsavedOf(session)?.waiters.push(done);
+}
+
+/** Whether the home has committed the session's row as it is now. */
+export function isRowStored({ durable, holding }: Session): boolean {
+  return durable?.isRecordDirty === false && holding?.saving === 0;
 }
 
 /** The session's progress is being saved. @returns what sends the packets that waited for it, or null if there are none. */

@@ -30,8 +30,8 @@ const RESTORE_STEP = 16;
 /** The sleeping sessions of the home. They have no holder, and are not restored until they are needed. */
 export interface HomeSleep {
   has(key: string): boolean;
-  /** Whether the claimant may simply go on with the session. Any other claim needs a holder to judge it. */
-  mayResume(claim: Claim): boolean;
+  /** Wakes the session if the claimant may simply go on with it. @returns null for any other claim, which needs a holder to judge it. */
+  resume(claim: Claim): Woken | null;
   /** Wakes the session for a holder that gets it in this turn. */
   wake(key: string): Woken & Pick<Restore, 'isOver'>;
 }
@@ -231,7 +231,7 @@ export class Holders {
   #serve(waiting: WaitingClaim): void {
     const { key } = waiting.claim;
     // The holder judges a claim and knows the form of a session, so even a session that is about to end is restored first.
-    if (!this.#parts.sleep.mayResume(waiting.claim)) this.wake(key);
+    if (!this.#parts.sleep.has(key)) this.wake(key);
     const holder = this.#holderOf(key);
     if (!waiting.call.isOpen) this.#next(key);
     else if (holder !== undefined) this.#askHolder(waiting, holder);
@@ -280,11 +280,13 @@ export class Holders {
       }
       const { sleep } = this.#parts;
       const isAsleep = sleep.has(key);
-      if (isAsleep && !sleep.mayResume(claim)) {
+      const woken = isAsleep ? sleep.resume(claim) : null;
+      if (isAsleep && woken === null) {
+        this.wake(key);
         this.#serve(waiting);
         return;
       }
-      const given = isAsleep ? encodeWoken(sleep.wake(key)) : state;
+      const given = woken === null ? state : encodeWoken(woken);
       const { epoch } = kept ?? this.#hold(key, call.from);
       call.answer({ epoch, isKept: kept !== null, state: given });
       this.#next(key);

@@ -65,7 +65,7 @@ export class HomeFilters {
     const held = this.#wantsWith(sleep.wants);
     for (const want of held) watches.retain(want);
     const session = held.some(({ isShape }) => isShape) ? rows.readSession(key) : undefined;
-    if (session !== undefined) for (const [filter, want] of this.#filtersOf(session, held)) watches.noteFilter(want, filter);
+    if (session !== undefined) for (const [filter, want] of this.#filtersOf(keptFiltersOf(session), held)) watches.noteFilter(want, filter);
   }
 
   /** Messages for the filters that are meant may go to other groups from now on. */
@@ -105,10 +105,10 @@ export class HomeFilters {
   }
 
   /** @returns whether the session has its positions already, so that it need not follow its filters. */
-  wake(key: string, stored: StoredSession, sleep: StoredSleep): boolean {
+  wake(key: string, stored: StoredSession, filters: readonly string[], sleep: StoredSleep): boolean {
     const { watches, versions } = this.#parts;
     const held = this.#wantsWith(sleep.wants);
-    const known = this.#filtersOf(stored.session, held);
+    const known = this.#filtersOf(filters, held);
     for (const want of known.values()) watches.retain(want);
     for (const want of held) watches.remove(want);
     if (known.size > 0) this.#filters.set(key, known);
@@ -127,6 +127,13 @@ export class HomeFilters {
     // A want may be waiting for its position in a new group. The session must start there before the change of streams is active.
     if (!versions.isSettled) watches.whenAllCommitted(() => this.#startAtWantsAgain(key, known, sleep.placedRevision));
     return false;
+  }
+
+  /** Whether all log groups have confirmed the watches of a session that does not sleep. */
+  areCommitted(key: string): boolean {
+    for (const { confirmed, groups } of this.#filters.get(key)?.values() ?? [])
+      if (confirmed.size < Math.max(1, groups.length)) return false;
+    return true;
   }
 
   /** Calls back when the holders have taken all starts that were sent, or have died. */
@@ -172,12 +179,20 @@ export class HomeFilters {
   /** The session's row has these filters as of this turn. */
   set(key: string, filters: readonly string[]): void {
     const wanted = new Set(filters);
+    const dropped = [...(this.#filters.get(key)?.keys() ?? [])].filter((filter) => !wanted.has(filter));
+    this.change(key, filters, dropped);
+  }
+
+  /** Like `set`, but the session's other filters stay. */
+  change(key: string, kept: readonly string[], dropped: readonly string[]): void {
     const known = this.#filters.get(key);
-    for (const [filter, want] of known ?? [])
-      if (!wanted.has(filter) && known?.delete(filter) === true) this.#parts.watches.remove(want, filter);
+    for (const filter of dropped) {
+      const want = known?.get(filter);
+      if (want !== undefined && known?.delete(filter) === true) this.#parts.watches.remove(want, filter);
+    }
     if (known?.size === 0) this.#filters.delete(key);
     // Only a previous leader has heard the holder follow these.
-    const added = this.#add(key, filters);
+    const added = this.#add(key, kept);
     for (const filter of added) this.#watch(key, filter, [], () => {});
     if (!added.some((filter) => this.#filters.get(key)?.get(filter)?.isShape === true)) return;
     this.#unheard += 1;
@@ -231,11 +246,11 @@ export class HomeFilters {
   }
 
   /** Finds the want of each filter in a sleeping session's row, among the wants that the session holds. */
-  #filtersOf(session: Uint8Array, held: readonly Want[]): Map<string, Want> {
+  #filtersOf(filters: readonly string[], held: readonly Want[]): Map<string, Want> {
     const { log, watches } = this.#parts;
     const isHeld = new Set(held);
     const known = new Map<string, Want>();
-    for (const filter of keptFiltersOf(session)) {
+    for (const filter of filters) {
       const want = watches.wants.covering(log.id, filter, (one) => isHeld.has(one));
       if (want !== undefined) known.set(filter, want);
     }

@@ -2,20 +2,22 @@ import { pack, unpack } from 'msgpackr';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Front } from '../../core/peers/ports.js';
-import { deleteRow, readRow, writeRow } from './long-rows.js';
+import { deleteRow, isLongRow, readRow, writeRow } from './long-rows.js';
 import type { Sleep, StoredSession } from './ports.js';
 import type { Change } from './requests.js';
 
 /*
-  The tables of a home; long-rows.ts splits the first two. Their keys are those of sessions (base/tenant-names.ts), and their values are msgpack.
+  The tables of a home; long-rows.ts splits the first three. Their keys are those of sessions (base/tenant-names.ts), and their values are msgpack.
 
     session, progress   written for the holder; sessions/rows.ts has their forms
+    amendment           what has changed since a long `session` was written (format 22). Readers get the two joined
     holder              [front, epoch, serial]: who saved the session last, and its last change that had wills or messages
                         While the session sleeps (format 19), the fields of `Sleep` and the ids of its wants follow in the same array.
     starts              [[group, sequence], ...]: where the session begins in groups that its `progress` does not have yet
 */
 const SESSION = 'session';
 const PROGRESS = 'progress';
+const AMENDMENT = 'amendment';
 const HOLDER = 'holder';
 const STARTS = 'starts';
 
@@ -57,7 +59,9 @@ export class HomeRows {
   }
 
   readSession(key: string): Uint8Array | undefined {
-    return readRow(this.#log, SESSION, key);
+    const row = readRow(this.#log, SESSION, key);
+    const amendment = row !== undefined && isLongRow(row) ? readRow(this.#log, AMENDMENT, key) : undefined;
+    return row === undefined || amendment === undefined ? row : Buffer.concat([row, amendment]);
   }
 
   /** Null for a session that was last saved in format 8 or before. */
@@ -74,16 +78,21 @@ export class HomeRows {
   }
 
   /** @returns false if the rows have this change already, so that its wills and messages must not be sent again. */
-  write(front: Front, { key, epoch, serial, session, progress, wills, messages, last }: Change, sleep: StoredSleep | null): boolean {
+  write(front: Front, change: Change, sleep: StoredSleep | null): boolean {
+    const { key, epoch, serial, session, amendment, progress, wills, messages, last } = change;
     const log = this.#log;
     const holder = this.holderOf(key);
     const isKnown = holder !== null && holder[0] === front && holder[1] === epoch;
     if (isKnown && serial <= holder[2]) return false;
     if (last === 'ends') {
-      for (const name of [SESSION, PROGRESS, HOLDER, STARTS]) deleteRow(log, name, key);
+      for (const name of [SESSION, AMENDMENT, PROGRESS, HOLDER, STARTS]) deleteRow(log, name, key);
       return true;
     }
-    if (session !== null) writeRow(log, SESSION, key, session);
+    if (amendment !== undefined) writeRow(log, AMENDMENT, key, amendment.row);
+    else if (session !== null) {
+      writeRow(log, SESSION, key, session);
+      if (log.table(AMENDMENT).get(key) !== undefined) deleteRow(log, AMENDMENT, key);
+    }
     if (progress !== null) writeRow(log, PROGRESS, key, progress);
     const sends = wills.length + messages.length > 0;
     if (sleep !== null) log.table(HOLDER).put(key, pack([front, epoch, serial, ...fieldsOf(sleep)]));

@@ -17,6 +17,10 @@ const ID_BYTES = 4;
 /** A part ends where the top ten bits of a hash over the last 32 bytes are 0. */
 const CUT_SHIFT = 22;
 
+export function isLongRow(value: Uint8Array): boolean {
+  return value.length > WHOLE_BYTES_MAX;
+}
+
 /** @returns a copy of the value. */
 export function readRow(log: GroupLog, table: string, key: string): Uint8Array | undefined {
   const value = log.table(table).get(key);
@@ -27,7 +31,7 @@ export function readRow(log: GroupLog, table: string, key: string): Uint8Array |
 
 export function writeRow(log: GroupLog, table: string, key: string, value: Uint8Array): void {
   const before = idsOf(log.table(table).get(key));
-  const ids = value.length > WHOLE_BYTES_MAX ? writeParts(log, table, key, value) : [];
+  const ids = isLongRow(value) ? writeParts(log, table, key, value) : [];
   log.table(table).put(key, ids.length === 0 ? value : headOf(ids));
   if (before.length === 0) return;
   const kept = new Set(ids);

@@ -73,6 +73,8 @@ export interface Change extends Hold {
   readonly progress: Uint8Array | null;
   /** All filters whose messages are kept for the session; null if they are unchanged. */
   readonly filters: readonly string[] | null;
+  /** Takes the place of `session` and `filters` (sessions/row-changes.ts). It lists only the filters that have changed. */
+  readonly amendment?: { readonly row: Uint8Array; readonly filters: readonly (readonly [filter: string, isKept: boolean])[] };
   /** PUBLISH packets of MQTT 5. Each is followed by its origin if its stream stores that (messages/origin.ts). */
   readonly wills: readonly Uint8Array[];
   /** With wills; see `Tenants.numberToStore`. */
@@ -113,13 +115,20 @@ export interface Followed {
 export interface Woken extends StoredSession {
   /** See `DurableSession.placedRevision`. Null if the streams have changed, so that the session must follow its filters again. */
   readonly placedRevision: number | null;
+  /** See `DurableSession.hasCommittedWatches`. */
+  readonly hasCommittedWatches: boolean;
 }
 
 /** A grant carries the rows of a woken session as this array, and the state of a previous holder as a map (sessions/session-state.ts). */
-export type PackedWoken = readonly [session: Uint8Array, progress: Uint8Array | null, placedRevision: number | null];
+export type PackedWoken = readonly [
+  session: Uint8Array,
+  progress: Uint8Array | null,
+  placedRevision: number | null,
+  hasCommittedWatches?: boolean,
+];
 
-export function encodeWoken({ session, progress, placedRevision }: Woken): Uint8Array {
-  return pack([session, progress, placedRevision] satisfies PackedWoken);
+export function encodeWoken({ session, progress, placedRevision, hasCommittedWatches }: Woken): Uint8Array {
+  return pack([session, progress, placedRevision, hasCommittedWatches] satisfies PackedWoken);
 }
 
 export interface Restore extends Hold, StoredSession {

@@ -5,12 +5,13 @@ import type { GroupLog } from '../../../journal/ports.js';
 import type { Call, Front } from '../../core/peers/ports.js';
 import type { TaskQueue } from '../../core/task-queue.js';
 import type { ShardContext } from '../context.js';
-import { sessionRowOf } from '../sessions/rows.js';
+import { keptFiltersIn, type SessionRow, sessionRowOf } from '../sessions/rows.js';
 import { Holders, type HomeSleep } from './holders.js';
 import { HomeFilters } from './home-filters.js';
 import { HomeRows, type StoredSleep } from './home-rows.js';
 import { HomeWills } from './home-wills.js';
-import type { Change, Claim } from './requests.js';
+import type { StoredSession } from './ports.js';
+import type { Change, Claim, Woken } from './requests.js';
 import type { Sleepers } from './sleepers.js';
 
 const LOAD_STEP = 256;
@@ -18,6 +19,13 @@ const LOAD_STEP = 256;
 export interface SharedByHomes {
   readonly sleepers: Sleepers;
   readonly restores: TaskQueue;
+}
+
+interface Sleeping {
+  readonly sleep: StoredSleep;
+  readonly stored: StoredSession;
+  /** Null if it is damaged. */
+  readonly row: SessionRow | null;
 }
 
 /** The sessions whose keys hash to one log group that this shard leads. requests.ts shows what fronts ask of it. */
@@ -43,7 +51,11 @@ export class SessionHome {
     this.holders = new Holders({
       rows: this.rows,
       fronts,
-      sleep: { has: (key) => shared.sleepers.has(key), mayResume: (claim) => this.#mayResume(claim), wake: (key) => this.#wake(key) },
+      sleep: {
+        has: (key) => shared.sleepers.has(key),
+        resume: (claim) => this.#resume(claim),
+        wake: (key) => this.#wake(key, this.#readSleeping(key)),
+      },
       restores: shared.restores,
       nowMs: () => context.nowMs,
       later: (run) => context.later(run),
@@ -87,17 +99,20 @@ export class SessionHome {
 
   save(changes: readonly Change[], call: Call<readonly number[]>): void {
     const refused = this.#verdicts.get(changes) ?? this.#accept(call.from, changes);
-    // A SUBACK may wait for this answer alone.
-    const answer = (): void => this.filters.whenHeard(() => call.answer(refused));
+    const remember = (): void => void this.#verdicts.set(changes, refused);
+    const answer = (): void => {
+      // A SUBACK may wait for this answer alone.
+      this.filters.whenHeard(() => call.answer(refused));
+      if (call.isOpen) remember();
+    };
     // After a lost commit this call is closed, and the request comes again.
     if (refused.length === changes.length) answer();
-    else this.#context.leadership.whenCommitted(this.#log, answer, () => {});
+    else this.#context.leadership.whenCommitted(this.#log, answer, remember);
   }
 
   /** @returns the places of the changes that are refused. */
   #accept(from: Front, changes: readonly Change[]): readonly number[] {
     const refused = changes.flatMap((change, at) => (this.holders.isCurrent(from, change) ? [] : [at]));
-    this.#verdicts.set(changes, refused);
     const accepted = refused.length === 0 ? changes : changes.filter((_, at) => !refused.includes(at));
     const sleeps = accepted.map((change) => this.#sleepOf(change));
     const areNew = this.#write(from, accepted, sleeps);
@@ -128,12 +143,19 @@ export class SessionHome {
     return wants === null ? null : { ...sleep, wants };
   }
 
-  #mayResume({ key, owner, discard }: Claim): boolean {
-    const { sleepers } = this.#shared;
-    const sleep = discard || sleepers.isOver(key) ? null : sleepers.sleepOf(key);
-    const stored = sleep === null || sleep.dueMs <= this.#context.nowMs ? null : this.rows.read(key);
-    const row = stored && sessionRowOf(stored.session);
-    return row?.owner === owner && this.#context.tenants.owns(splitSessionKey(key).tenant, row.tenantNumber);
+  #resume({ key, owner, discard }: Claim): Woken | null {
+    if (discard || this.#shared.sleepers.isOver(key)) return null;
+    const sleeping = this.#readSleeping(key);
+    const { sleep, row } = sleeping;
+    const isOwn = row?.owner === owner && this.#context.tenants.owns(splitSessionKey(key).tenant, row.tenantNumber);
+    return isOwn && sleep.dueMs > this.#context.nowMs ? this.#wake(key, sleeping) : null;
+  }
+
+  #readSleeping(key: string): Sleeping {
+    const sleep = this.rows.sleepOf(key);
+    const stored = this.rows.read(key);
+    assert(sleep !== null && stored !== null, 'a sleeping session has its rows');
+    return { sleep, stored, row: sessionRowOf(stored.session) };
   }
 
   /** Whether a stored session belongs to a deleted tenant. Its row is read only if a later tenant has that name. */
@@ -146,21 +168,19 @@ export class SessionHome {
   }
 
   /** The rows go on saying that the session sleeps until its new holder saves a change. */
-  #wake(key: string): ReturnType<HomeSleep['wake']> {
+  #wake(key: string, { sleep, stored, row }: Sleeping): ReturnType<HomeSleep['wake']> {
     const { sleepers } = this.#shared;
-    const sleep = this.rows.sleepOf(key);
-    const stored = this.rows.read(key);
-    assert(sleep !== null && stored !== null, 'a sleeping session has its rows');
     const isOver = sleepers.isOver(key);
     sleepers.delete(key, sleep);
     this.#context.cursors.survey.forget(key);
-    const placedRevision = this.filters.wake(key, stored, sleep) ? sleep.placedRevision : null;
-    return { session: stored.session, progress: stored.progress, placedRevision, isOver };
+    const placedRevision = this.filters.wake(key, stored, keptFiltersIn(row), sleep) ? sleep.placedRevision : null;
+    const hasCommittedWatches = placedRevision !== null && this.filters.areCommitted(key);
+    return { session: stored.session, progress: stored.progress, placedRevision, hasCommittedWatches, isOver };
   }
 
   /** The effects of a change on memory, which a lost commit does not take back. */
   #note(from: Front, change: Change, isNew: boolean, sleep: StoredSleep | null): void {
-    const { key, session, progress, filters, last } = change;
+    const { key, session, progress, filters, amendment, last } = change;
     if (last === 'ends') this.filters.onEnded(key);
     else if (sleep !== null) {
       this.holders.onSaved(key);
@@ -168,10 +188,15 @@ export class SessionHome {
     } else if (isNew) {
       if (session !== null) this.holders.onSaved(key);
       if (filters !== null) this.filters.set(key, filters);
+      if (amendment !== undefined) this.filters.change(key, filtersWith(amendment, true), filtersWith(amendment, false));
       if (progress !== null) this.filters.onProgress(key, progress);
     }
     if (last !== null) this.holders.release(from, change);
     // The tenant may have been deleted while the change was on its way. A restored session of such a tenant ends.
     if (sleep !== null && this.isOfDeletedTenant(key)) this.holders.wake(key);
   }
+}
+
+function filtersWith({ filters }: Required<Change>['amendment'], isKept: boolean): string[] {
+  return filters.filter((changed) => changed[1] === isKept).map(([filter]) => filter);
 }

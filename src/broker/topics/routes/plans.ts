@@ -57,7 +57,7 @@ export class ShardPlans implements Plans {
   }
 
   onSessionChanged(session: Session): void {
-    for (const { filter } of this.#context.broker.subscriptionsOf(session)) this.#receivers.outdate(filter);
+    for (const filter of this.#context.broker.filtersOf(session)) this.#receivers.outdate(filter);
   }
 
   clear(): void {

@@ -6,8 +6,22 @@ import type { SharedGroups } from './shared-groups.js';
 import { MergedReceiver, mergeReceivers, Subscription } from './subscription.js';
 import { TopicTrie } from './topic-trie.js';
 
+class ByFilter<S> extends Map<string, Subscription<S>> {
+  /** The sum of the lengths of its filters. */
+  characters = 0;
+
+  add(subscription: Subscription<S>): this {
+    this.characters += subscription.filter.length;
+    return this.set(subscription.filter, subscription);
+  }
+
+  remove({ filter }: Subscription<S>): void {
+    if (this.delete(filter)) this.characters -= filter.length;
+  }
+}
+
 /** What one subscriber has: most have one subscription, and need no map for it. */
-type Held<S> = Subscription<S> | Map<string, Subscription<S>>;
+type Held<S> = Subscription<S> | ByFilter<S>;
 
 /**
  * The subscriptions of one shard's subscribers, by filter and by subscriber. Those to `$share/...` filters are counted and
@@ -52,11 +66,11 @@ export class Subscriptions<S> {
     } else if (held instanceof Subscription) {
       assert(held.filter !== filter, 'a filter is added once per subscriber');
       if (this.limit < 2) return null;
-      this.#bySubscriber.set(subscriber, new Map([[held.filter, held]]).set(filter, subscription));
+      this.#bySubscriber.set(subscriber, new ByFilter<S>().add(held).add(subscription));
     } else {
       assert(!held.has(filter), 'a filter is added once per subscriber');
       if (held.size >= this.limit) return null;
-      held.set(filter, subscription);
+      held.add(subscription);
     }
     this.#count += 1;
     if (isShared(filter)) this.#groups.join(subscription);
@@ -71,8 +85,8 @@ export class Subscriptions<S> {
 
   remove(subscription: Subscription<S>): void {
     const held = this.#bySubscriber.get(subscription.subscriber);
-    if (held instanceof Map) held.delete(subscription.filter);
-    if (held === subscription || (held instanceof Map && held.size === 0)) this.#bySubscriber.delete(subscription.subscriber);
+    if (held instanceof ByFilter) held.remove(subscription);
+    if (held === subscription || (held instanceof ByFilter && held.size === 0)) this.#bySubscriber.delete(subscription.subscriber);
     this.#count -= 1;
     assert(this.#count >= this.#bySubscriber.size, 'every subscriber in the index has a subscription');
     if (isShared(subscription.filter)) this.#groups.leave(subscription);
@@ -84,6 +98,22 @@ export class Subscriptions<S> {
     const held = this.#bySubscriber.get(subscriber);
     if (held === undefined) return [];
     return held instanceof Subscription ? [held] : [...held.values()];
+  }
+
+  /** No copy, so the caller must not add or remove while it walks. */
+  filtersOf(subscriber: S): Iterable<string> {
+    const held = this.#bySubscriber.get(subscriber);
+    return held instanceof Subscription ? [held.filter] : (held?.keys() ?? []);
+  }
+
+  countOf(subscriber: S): number {
+    const held = this.#bySubscriber.get(subscriber);
+    return held instanceof Subscription ? 1 : (held?.size ?? 0);
+  }
+
+  charactersOf(subscriber: S): number {
+    const held = this.#bySubscriber.get(subscriber);
+    return held instanceof Subscription ? held.filter.length : (held?.characters ?? 0);
   }
 
   /** True if somebody here has this filter; not for `$share/...`. */

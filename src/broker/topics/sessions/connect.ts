@@ -8,13 +8,14 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { countBacklog } from '../cursors/backlog.js';
 import { fetchFlights, hasUnavailableFlights } from '../cursors/flights.js';
-import { noteProgress, noteRecord, whenSaved } from '../cursors/turn.js';
+import { isRowStored, noteFlights, noteRecord, whenSaved } from '../cursors/turn.js';
 import { mayOpenSession } from '../gate/connections.js';
 import { REFUSED } from '../homes/ports.js';
 import { onSharedOnline } from '../shared/membership.js';
 import { type Arrival, restoreSubscriptions } from './arrival.js';
 import { DurableSession } from './durable-session.js';
 import { endIfUnwelcome } from './entry-checks.js';
+import { hasConnectedRow } from './late-departures.js';
 import type { ClaimOutcome } from './ports.js';
 import { dropForbidden, takeIdentity } from './rights.js';
 import { storeSessionRow } from './rows.js';
@@ -69,7 +70,7 @@ function* connect(context: ShardContext, connection: TopicConnection, entrance: 
     return;
   }
   openDurable(context, session);
-  noteProgress(context, session);
+  if (!isStoredAlready(context, session)) storeSessionRow(context, session);
   if (session.durable?.restored) yield* wait((resume) => fetchFlights(context, session, resume));
   if (connection.session !== session) return;
 
@@ -155,12 +156,17 @@ function openDurable(context: ShardContext, session: Session): void {
     session.durable.mayHaveReceived = false;
     session.durable.followGaps(context.cursors.lastPushGap);
   }
-  storeSessionRow(context, session);
+}
+
+/** Whether the rows need no change for this connection. In a cluster only a commit proves that the grant came from the current leader. */
+function isStoredAlready(context: ShardContext, session: Session): boolean {
+  return !noteFlights(session) && hasConnectedRow(session) && isRowStored(session) && !context.peers.isClustered;
 }
 
 function* prepareAndSave(context: ShardContext, connection: TopicConnection, session: Session, entrance: Entrance): Task {
   yield* entrance.prepare(session);
-  noteProgress(context, session); // That may have taken turns, and there must be a commit to wait for.
+  if (isStoredAlready(context, session)) return;
+  if (session.durable !== null && !session.hasEnded) context.holder.saves.noteChanged(session); // There must be a commit to wait for.
   if ((session.durable === null && connection.will === null) || context.journal.state === 'full') return;
   yield* wait((resume) => {
     const endWait = context.streamChanges.stalls.wait(resume, () => !session.hasEnded);

@@ -3,7 +3,6 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { dropDowngraded } from '../cursors/downgraded.js';
 import { forgetPulls } from '../cursors/pull.js';
-import { noteRows } from '../cursors/turn.js';
 import { endReplays } from '../replay/replay.js';
 import { onSharedOffline } from '../shared/membership.js';
 import { isShared } from '../shared/places.js';
@@ -50,6 +49,5 @@ function leaveToLog(context: ShardContext, session: Session, durable: DurableSes
     (places, from) => durable.giveBack(places, from),
   );
   durable.onClientLeft(context.nowMs);
-  noteRows(context, session);
-  context.holder.offline.add(session);
+  context.holder.offline.onLeft(session);
 }

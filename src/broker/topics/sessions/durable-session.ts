@@ -64,6 +64,8 @@ export class DurableSession {
   #isLive = false;
   #lastGap: PushGap = NO_GAPS;
   readonly #filters = new Map<string, SparseMap<Sequence>>();
+  /** The filters that may have first sequences, so that a step need not look at the others. Null if there are none. */
+  #late: Set<string> | null = null;
   /** The filters whose start positions are not known yet, or null if there are none. No waiting message belongs to them. */
   #opening: Set<string> | null = null;
   /** How often filters have left `opening`. A pull that was asked before does not cover them. */
@@ -82,6 +84,8 @@ export class DurableSession {
   awakeUntilMs = 0;
   /** The number of unanswered requests for positions. */
   following = 0;
+  /** Once `following` is 0, the log groups have committed the watches of all its filters. Its rows do not say that. */
+  hasCommittedWatches = true;
   /** False if it is certain that no log group has a QoS 2 packet identifier of the session. Its rows do not say that. */
   mayHaveReceived = true;
   /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
@@ -103,6 +107,10 @@ export class DurableSession {
   /** Rows that the next turn writes. At first both: a session without its progress would begin anew. */
   isRecordDirty = true;
   isProgressDirty = true;
+  /** Its home may not know which filters are kept for it. */
+  areFiltersDirty = true;
+  /** The stored progress lists deliveries in flight. */
+  hasStoredFlights = false;
   /** Packet ids of QoS 2 deliveries and of what came behind them, and of PUBRELs, whose rows are not durable yet. */
   heldPublishes: number[] = [];
   heldReleases: number[] = [];
@@ -134,7 +142,7 @@ export class DurableSession {
   }
 
   /** The filters that are indexed. Each has its first sequence in the groups where the session has not reached it yet. */
-  get filters(): Map<string, SparseMap<Sequence>> {
+  get filters(): ReadonlyMap<string, SparseMap<Sequence>> {
     if (this.#lastGap.next !== null) this.#applyGaps();
     return this.#filters;
   }
@@ -162,6 +170,10 @@ export class DurableSession {
 
   noteRecord(): void {
     this.isRecordDirty = true;
+  }
+
+  noteFilters(): void {
+    this.areFiltersDirty = true;
   }
 
   noteProgress(): void {
@@ -223,9 +235,10 @@ export class DurableSession {
     this.heldReleases = [];
   }
 
+  /** A session that is live stays so until a push finds it offline, so that a quick return need not ask any log group. */
   onClientLeft(nowMs: number): void {
     this.leftAtMs = nowMs;
-    this.goBehind();
+    if (!this.isLive) this.goBehind();
     this.clearHeld();
     this.postponedReleases = null;
   }
@@ -298,24 +311,57 @@ export class DurableSession {
 
   /** Adds a filter that the session had on another front or in another process. */
   restoreFilter(filter: string, since: GroupPositions): void {
-    this.filters.set(filter, since.length === 0 ? EMPTY : new Map(since));
+    if (since.length === 0) this.#filters.set(filter, EMPTY);
+    else this.addFilter(filter, new Map(since));
+  }
+
+  /** @param since may be written until `releaseSince`. */
+  addFilter(filter: string, since: SparseMap<Sequence>): void {
+    this.#filters.set(filter, since);
+    this.#late ??= new Set();
+    this.#late.add(filter);
+  }
+
+  removeFilter(filter: string): boolean {
+    this.#removeLate(filter);
+    return this.#filters.delete(filter);
+  }
+
+  removeAllFilters(): void {
+    this.#late = null;
+    this.#filters.clear();
+  }
+
+  #removeLate(filter: string): void {
+    if (this.#late?.delete(filter) === true && this.#late.size === 0) this.#late = null;
+  }
+
+  /** The number of filters that count only from a later sequence in some group. */
+  get lateCount(): number {
+    return this.#late?.size ?? 0;
+  }
+
+  #sinceOf(filter: string): SparseMap<Sequence> {
+    return this.filters.get(filter) ?? EMPTY;
   }
 
   /** Frees the filter's map if it is empty, as it is for the first filters of a session. Nobody may write into it afterwards. */
   releaseSince(filter: string, since: SparseMap<Sequence>): void {
-    if (since.size === 0 && this.filters.get(filter) === since) this.filters.set(filter, EMPTY);
+    if (since.size > 0 || this.filters.get(filter) !== since) return;
+    this.#filters.set(filter, EMPTY);
+    this.#removeLate(filter);
   }
 
   /** Notes where a filter begins in a group, unless the session has given the filter up. */
   setSince(filter: string, group: GroupId, first: Sequence): void {
     const since = this.filters.get(filter);
-    if (since !== undefined) this.filters.set(filter, withEntry(since, group, first));
+    if (since !== undefined) this.addFilter(filter, withEntry(since, group, first));
   }
 
   /** Sequences of the group begin anew. */
   forgetGroup(group: GroupId): void {
     this.#cursors.delete(group);
-    for (const since of this.#filters.values()) since.delete(group);
+    for (const filter of this.#late ?? []) this.#filters.get(filter)?.delete(group);
   }
 
   forgetSentRetained(): void {
@@ -339,6 +385,17 @@ export class DurableSession {
     return positions;
   }
 
+  /** Those of `positions` that have first sequences. */
+  latePositions(): FilterPositions {
+    const filters = [...(this.#late ?? [])].filter((filter) => this.#opening?.has(filter) !== true && this.#sinceOf(filter).size > 0);
+    return filters.map((filter) => [filter, [...this.#sinceOf(filter)]]);
+  }
+
+  /** Whether a filter is indexed, has its positions, and has not been downgraded. */
+  isFollowing(filter: string): boolean {
+    return this.filters.has(filter) && this.#opening?.has(filter) !== true && this.downgraded?.has(filter) !== true;
+  }
+
   /** Whether a message of the log is for this filter, and not older than it. */
   isSince(filter: string, group: GroupId, sequence: Sequence): boolean {
     return this.#opening?.has(filter) !== true && (this.filters.get(filter)?.get(group) ?? 0) <= sequence;
@@ -346,8 +403,8 @@ export class DurableSession {
 
   /** What no filter will be asked for again is no position to remember. */
   forgetSince(): void {
-    for (const [filter, since] of this.filters) {
-      if (since === EMPTY) continue;
+    for (const filter of this.#late ?? []) {
+      const since = this.#sinceOf(filter);
       for (const [group, first] of since) if (first <= (this.cursors.get(group)?.floor ?? 0)) since.delete(group);
       // The answer to an open request for positions is written into the map that the filter had when it was sent.
       if (this.following === 0) this.releaseSince(filter, since);
@@ -358,11 +415,11 @@ export class DurableSession {
   latestSince(group: GroupId): Sequence {
     if (this.#opening !== null) return Number.POSITIVE_INFINITY;
     let latest = 0;
-    for (const since of this.filters.values()) if (since.size > 0) latest = Math.max(latest, since.get(group) ?? 0);
+    for (const filter of this.#late ?? []) latest = Math.max(latest, this.#sinceOf(filter).get(group) ?? 0);
     return latest;
   }
 
-  /** The client went away: nothing is pushed, and what was read and not taken is read again. */
+  /** Nothing is pushed any more, and what was read and not taken is read again. */
   goBehind(): void {
     this.#isLive = false;
     this.room = null;

@@ -60,7 +60,7 @@ export function serveExclusive(context: ShardContext): void {
   peers.serveFront(IS_HELD_HERE, ([filter, key], answer) => {
     const session = context.sessions.get(key);
     if (session === undefined || session.hasEnded) answer('absent');
-    else answer(session.claimedFilters?.includes(filter) === true || has(context.broker.subscriptionsOf(session), filter));
+    else answer(session.claimedFilters?.includes(filter) === true || isExclusiveOf(context, session, filter));
   });
   peers.onFrontLost(() => {
     for (const home of homes.values()) home.sweep();
@@ -151,9 +151,13 @@ function has(subscriptions: readonly SubscribeRequest[], filter: string): boolea
   return subscriptions.some((request) => request.filter === filter && request.options.isExclusive === true);
 }
 
+function isExclusiveOf({ broker }: ShardContext, session: Session, filter: string): boolean {
+  return broker.subscriptionOf(session, filter)?.options.isExclusive === true;
+}
+
 function onExclusiveLost(context: ShardContext, session: Session, filter: string): void {
-  if (session.hasEnded || !has(context.broker.subscriptionsOf(session), filter)) return;
+  if (session.hasEnded || !isExclusiveOf(context, session, filter)) return;
   context.broker.unsubscribe(session, [filter]);
-  if (session.durable !== null) dropFilter(session.durable, filter);
+  dropFilter(session, filter);
   noteRecord(context, session);
 }

@@ -3,16 +3,18 @@ import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { GroupCursor } from '../cursors/group-cursor.js';
+import { noteFlights, noteRecord } from '../cursors/turn.js';
 import { SLOT_MS } from '../homes/sleepers.js';
 import { dropCountOf } from '../observe/session-drops.js';
 import { type DurableSession, UNPLACED } from './durable-session.js';
 import { followAgain } from './follow.js';
+import type { LateDepartures } from './late-departures.js';
 import type { OfflineSessions } from './ports.js';
 import { endSession } from './session-end.js';
 import { flightsToStore } from './stored-flights.js';
 
 /** While this many offline sessions wait for their time, further ones fall asleep at once. */
-const WAITING_MAX = 64;
+const WAITING_MAX = 1024;
 const KEPT_AWAKE_MS = 5000;
 /** The times after which a session is looked at again, if it waits for an answer, or for something that may never change. */
 const BUSY_RETRY_MS = 100;
@@ -21,6 +23,7 @@ const TURN_SESSIONS_MAX = 256;
 
 export class FallingAsleep implements OfflineSessions {
   readonly #context: ShardContext;
+  readonly #departures: LateDepartures;
   /** The sessions that are looked at next, and those that are later, by monotonic time. */
   readonly #due = new Set<Session>();
   readonly #later = new DeadlineHeap<Session>();
@@ -28,8 +31,19 @@ export class FallingAsleep implements OfflineSessions {
   readonly #waiting = new Set<Session>();
   #isStopping = false;
 
-  constructor(context: ShardContext) {
+  constructor(context: ShardContext, departures: LateDepartures) {
     this.#context = context;
+    this.#departures = departures;
+  }
+
+  onLeft(session: Session): void {
+    const context = this.#context;
+    const isLate = !noteFlights(session) && this.#departures.maybeAdd(session, context.clock.monotonicMs());
+    if (!isLate) noteRecord(context, session);
+    // What the client has acknowledged must not come again after a crash.
+    else if (session.durable?.isProgressDirty === true) context.holder.saves.noteChanged(session);
+    context.holder.notePlace(session);
+    this.add(session);
   }
 
   add(session: Session): void {
@@ -46,6 +60,7 @@ export class FallingAsleep implements OfflineSessions {
     this.#due.delete(session);
     this.#waiting.delete(session);
     this.#later.delete(session);
+    this.#departures.delete(session);
   }
 
   keepAwake(session: Session): void {
@@ -54,6 +69,7 @@ export class FallingAsleep implements OfflineSessions {
 
   beginStop(): void {
     this.#isStopping = true;
+    this.#departures.beginStop();
     for (const session of this.#waiting) this.#due.add(session);
   }
 
@@ -75,6 +91,7 @@ export class FallingAsleep implements OfflineSessions {
   }
 
   onTick(): void {
+    this.#departures.saveDue(this.#context.clock.monotonicMs());
     this.#later.advance(this.#context.clock.monotonicMs(), (session) => {
       this.#waiting.delete(session);
       this.#due.add(session);
@@ -125,7 +142,7 @@ function putToSleep(context: ShardContext, session: Session, durable: DurableSes
   durable.noteProgress();
   context.holder.giveUp(session, 'leaves', {
     dueMs: dueMsOf(session),
-    subscriptions: context.broker.subscriptionsOf(session).length,
+    subscriptions: context.broker.subscriptionCountOf(session),
     keptFilters: durable.filters.size,
     drops: dropCountOf(session),
     placedRevision: durable.placedRevision,

@@ -4,10 +4,11 @@ import type { GroupPositions } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pull } from '../cursors/pull.js';
-import { noteProgress } from '../cursors/turn.js';
+import { noteFilter, noteProgress } from '../cursors/turn.js';
 import { REFUSED } from '../homes/ports.js';
 import { FOLLOW, type Follow, type Followed } from '../homes/requests.js';
 import { type DurableSession, UNPLACED } from './durable-session.js';
+import { changesWorthRewriting } from './row-changes.js';
 
 /*
   A session gets a cursor in every group that indexes one of its filters. Its home has the filters watched, and passes the positions on.
@@ -30,20 +31,37 @@ export function followNew(
     if (durable.filters.has(filter)) continue;
     const since = new Map<GroupId, Sequence>();
     added.set(filter, since);
-    durable.filters.set(filter, since);
+    durable.addFilter(filter, since);
     durable.beginOpening(filter);
+    noteFilter(session, filter);
   }
   ask(context, session, durable, filters, 'now', (followed) => {
     for (const filter of added.keys()) durable.endOpening(filter);
-    if (added.size > 0) durable.openedCount += 1;
+    if (added.size > 0) {
+      durable.openedCount += 1;
+      noteProgress(context, session); // The stored cursors may be older than those that the new filters rely on.
+    }
     if (added.size > 0 && context.peers.isClustered) durable.awakeUntilMs = context.clock.monotonicMs() + HASH_SPREAD_MS;
     if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
     for (const [filter, since] of added) durable.releaseSince(filter, since);
+    maybePassLateFilters(context, session, durable);
     // A filter that was given up meanwhile must not be added to the home again.
-    const kept = followed?.isCommitted === true ? [] : filters.filter((filter) => durable.filters.has(filter));
-    if (kept.length === 0) done();
+    const kept = filters.filter((filter) => durable.filters.has(filter));
+    // Later filters are watched by their own requests.
+    if (!durable.hasCommittedWatches && new Set(kept).size === durable.filters.size) durable.hasCommittedWatches = true;
+    if (kept.length === 0 || followed?.isCommitted === true) done();
     else ask(context, session, durable, kept, 'committed', done);
   });
+}
+
+/**
+ * A cursor moves only with the session's own messages, so on a busy node each new filter begins ahead of the cursors, and the progress row
+ * has to say where. A pull moves them all. It costs as much as all filters, so it is made for many at a time.
+ */
+function maybePassLateFilters(context: ShardContext, session: Session, durable: DurableSession): void {
+  if (session.slot < 0 || !durable.isLive || durable.lateCount <= changesWorthRewriting(durable.filters.size)) return;
+  durable.goBehind();
+  pull(context, session);
 }
 
 /** Filters that the session has had before, on another front or in another process: `done` when it has a position in each of their logs. */
@@ -79,6 +97,7 @@ export function followAgain(context: ShardContext, session: Session, durable: Du
   ask(context, session, durable, filters, 'soon', (followed) => {
     for (const [at, group, first] of followed?.later ?? []) if (!durable.cursors.has(group)) durable.setSince(filters[at], group, first);
     if (followed !== null) place(context, session, durable, followed, () => undefined);
+    if (followed?.isCommitted === true) durable.hasCommittedWatches = true;
     done();
   });
 }
@@ -126,6 +145,7 @@ function place(
         // The pushes that came before this answer may still be gathered, and would have begun the cursor.
         const first = since === undefined ? next : Math.min(next, gathered?.get(group) ?? next);
         durable.cursorAt(group, first).isLive = session.slot >= 0;
+        if (session.slot < 0) durable.becomeBehind();
         if (first < next) since?.set(group, next);
       } else if (since !== undefined && floor < next) since.set(group, next);
       else continue;

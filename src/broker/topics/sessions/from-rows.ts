@@ -56,6 +56,13 @@ export function sessionOfRows(
     const cursor = durable.cursors.get(group);
     if (cursor?.has(sequence) === false) cursor.takeAhead(sequence, false);
   }
+  durable.hasStoredFlights = flights.length > 0;
+  durable.hasCommittedWatches = false;
+  // A session that has slept through no change of streams is exactly what its rows say.
+  if (placedRevision !== null) {
+    durable.isProgressDirty = false;
+    durable.areFiltersDirty = false;
+  }
   const nextPacketId = progress?.nextPacketId ?? 1;
   // Rows before format 15 omit QoS 2 messages that no log has, so the client may have packet ids even if there are no flights.
   durable.restored = flights.length === 0 && nextPacketId === 1 ? null : { flights, nextPacketId };
@@ -89,6 +96,6 @@ export function viewOfSleeping(context: ShardContext, key: string): SessionView 
   const session = sessionOfRows(context, key, row, stored.progress);
   const { durable } = session;
   session.expireAt(row.endsAtMs);
-  for (const [filter, since] of durable?.coming ?? []) durable?.filters.set(filter, new Map(since));
+  for (const [filter, since] of durable?.coming ?? []) durable?.restoreFilter(filter, since);
   return { session, subscriptions: row.subscriptions };
 }

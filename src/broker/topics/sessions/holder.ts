@@ -10,7 +10,8 @@ import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT } from '../ho
 import { FallingAsleep } from './falling-asleep.js';
 import { HoldReports } from './hold-reports.js';
 import { Holding, type Unsaved } from './holding.js';
-import type { ClaimOutcome, Holder } from './ports.js';
+import { LateDepartures } from './late-departures.js';
+import type { ClaimOutcome, Holder, SessionPlaces } from './ports.js';
 import { Saves } from './saves.js';
 
 export class SessionHolder implements Holder {
@@ -22,10 +23,13 @@ export class SessionHolder implements Holder {
   readonly #context: ShardContext;
   readonly #holdings = new Map<string, Holding<Session>>();
 
-  constructor(context: ShardContext) {
+  readonly #places: SessionPlaces | null;
+
+  constructor(context: ShardContext, places: SessionPlaces | null) {
     this.#context = context;
+    this.#places = places;
     this.saves = new Saves(context, (hold) => this.fence(hold));
-    this.offline = new FallingAsleep(context);
+    this.offline = new FallingAsleep(context, new LateDepartures(this.saves));
     this.reports = new HoldReports(context, this.#holdings);
   }
 
@@ -58,6 +62,10 @@ export class SessionHolder implements Holder {
     assert(holding !== undefined, 'a session is claimed before it is kept');
     holding.session = session;
     session.becomeHeld(holding);
+  }
+
+  notePlace(session: Session): void {
+    if (session.holding !== null) this.#places?.note(session.key, this.#context.broker.subscriptionCountOf(session));
   }
 
   find({ key, epoch }: Hold): Holding<Session> | undefined {
@@ -108,6 +116,7 @@ export class SessionHolder implements Holder {
 
   #forget(holding: Holding<Session>): void {
     this.#holdings.delete(holding.key);
+    if (holding.hasRows) this.#places?.forget(holding.key);
     holding.session?.loseHolding();
   }
 }

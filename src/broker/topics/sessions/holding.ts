@@ -1,6 +1,15 @@
 import type { GroupId } from '../../../journal/ports.js';
 import type { Hold, Outgoing } from '../homes/requests.js';
 
+/** The fields of a session's row that a connection sets, apart from its will and its time. */
+export interface RowTerms {
+  readonly owner: string | null;
+  readonly isOwnerStored: boolean;
+  readonly isSuperuser: boolean;
+  readonly version: 4 | 5;
+  readonly expirySeconds: number;
+}
+
 /** What a front has not saved yet of a session, apart from its rows. */
 export interface Unsaved {
   /** The row of a session that ends with its connection, and is stored only for its will. */
@@ -29,6 +38,10 @@ export class Holding<Session> implements Hold {
   saving = 0;
   /** A change waits for the answer to the one before it. */
   isDeferred = false;
+  /** The filters that have changed since the home got a long row of this holding (row-changes.ts). Null if it has got none. */
+  amendedFilters: Set<string> | null = null;
+  /** What the last row of this holding says. Null unless it is one of a connected client without a will (late-departures.ts). */
+  connectedTerms: RowTerms | null = null;
   /** Null for most sessions most of the time. */
   unsaved: Unsaved | null = null;
 

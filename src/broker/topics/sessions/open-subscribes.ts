@@ -16,6 +16,10 @@ export class OpenSubscribes {
     return this.#filters.size === 0;
   }
 
+  has(filter: string): boolean {
+    return this.#filters.has(filter);
+  }
+
   begin(filter: string): void {
     const open = this.#filters.get(filter) ?? { count: 0, isTentative: false };
     open.count += 1;

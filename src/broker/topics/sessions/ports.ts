@@ -24,6 +24,8 @@ export interface SessionSaves {
 export interface OfflineSessions {
   /** The client has gone, or the session was restored without it. */
   add(session: Session): void;
+  /** The client has gone. Has the session's rows say so, now or soon, and adds it. */
+  onLeft(session: Session): void;
   /** The client is back, or the session has left this front. */
   delete(session: Session): void;
   /** An operator is asking for the session, so it stays in memory for a few seconds. */
@@ -35,6 +37,12 @@ export interface OfflineSessions {
   /** Called before the changes of the turn are saved. */
   endTurn(): void;
   onTick(): void;
+}
+
+/** Tells the other fronts of a node where a session is, so that they can send its client's next connection there. It is only a hint. */
+export interface SessionPlaces {
+  note(key: string, subscriptions: number): void;
+  forget(key: string): void;
 }
 
 /** The sessions that this front holds for their homes. homes/requests.ts shows the conversation. */
@@ -58,6 +66,8 @@ export interface Holder {
   take(hold: Hold, hasRows: boolean): void;
   /** The protocol has made the session that was claimed or restored. */
   bind(session: Session): void;
+  /** A persistent session is here, and its client may soon connect again. */
+  notePlace(session: Session): void;
   find(hold: Hold): Holding<Session> | undefined;
   /** Gives a claim back if no session was made for it. */
   release(key: string): void;

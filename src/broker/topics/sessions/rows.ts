@@ -1,4 +1,4 @@
-import { pack, unpack } from 'msgpackr';
+import { pack, unpack, unpackMultiple } from 'msgpackr';
 import type { Identity, QueueLimits } from '../../../auth/ports.js';
 import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
@@ -22,6 +22,8 @@ import type { Will } from './will.js';
 
     session    what changes with its connections and subscriptions: SessionRow, or its short form (short-row.ts)
     progress   what changes with its messages: ProgressRow
+
+  Since format 22 the home may give a long session row with an Amendment behind it, as a second value.
 */
 
 /** Only a will is kept: the session ends with its connection. */
@@ -61,6 +63,9 @@ export interface SessionRow {
   readonly queueLimits?: QueueLimits;
 }
 
+/** All fields of the row as they are now, but only the new or changed subscriptions, and then the filters that are gone. */
+type Amendment = readonly [row: SessionRow | ShortRow, removed: readonly string[]];
+
 export interface ProgressRow {
   /** Group, floor, and sequences beyond it that are settled: single ones, and stretches, which are not there in rows of earlier versions. */
   readonly cursors: readonly (readonly [GroupId, Sequence, readonly Sequence[], (readonly SettledStretch[])?])[];
@@ -86,6 +91,27 @@ export function isKept({ filter, options }: SubscribeRequest): boolean {
 }
 
 export function encodeSession(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
+  return pack(storedRowOf(context, session, durable, context.broker.subscriptionsOf(session)));
+}
+
+/** Encodes what differs from the session's last whole row, of whose subscriptions only those of these filters have changed. */
+export function encodeAmendment(context: ShardContext, session: Session, durable: DurableSession, filters: Iterable<string>): Uint8Array {
+  const subscriptions: SubscribeRequest[] = [];
+  const removed: string[] = [];
+  for (const filter of filters) {
+    const options = context.broker.subscriptionOf(session, filter)?.options;
+    if (options === undefined) removed.push(filter);
+    else subscriptions.push({ filter, options });
+  }
+  return pack([storedRowOf(context, session, durable, subscriptions), removed] satisfies Amendment);
+}
+
+function storedRowOf(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  subscriptions: readonly SubscribeRequest[],
+): SessionRow | ShortRow {
   const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
   const will = session.connection?.will ?? session.pendingWill;
   const row: SessionRow = {
@@ -96,15 +122,15 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     version: session.version,
     expirySeconds: session.expirySeconds,
     endsAtMs: session.endsAtMs,
-    subscriptions: context.broker.subscriptionsOf(session),
+    subscriptions,
     will,
     ...(will === null ? {} : willLoginOf(session)),
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
   durable.queueLimits = session.identity?.queueLimits ?? durable.queueLimits;
-  if (durable.queueLimits !== null) return pack({ ...row, queueLimits: durable.queueLimits });
-  return pack(shortRowOf(row) ?? row);
+  if (durable.queueLimits !== null) return { ...row, queueLimits: durable.queueLimits };
+  return shortRowOf(row) ?? row;
 }
 
 /** A session that ends with its connection is kept as long as its will is. */
@@ -152,6 +178,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
   const packedFlights = durable.restored === null ? packFlights(session) : null;
   const flights = packedFlights === null ? flightsToStore(context, session).concat(durable.restored?.flights ?? []) : [];
   durable.hasFlightsBesideCursors = flights.some(({ group, copy }) => group === NOT_LOGGED || copy !== undefined);
+  durable.hasStoredFlights = packedFlights !== null || flights.length > 0;
   const sentRetained = durable.sentRetained?.entries(storesQos1(session)) ?? [];
   const row: StoredProgress = {
     cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {
@@ -162,7 +189,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
       const { group, floor, stretches } = cursor;
       return stretches.length === 0 ? [group, floor, settled] : [group, floor, settled, stretches];
     }),
-    since: [...durable.positions(), ...durable.coming].filter(([, since]) => since.length > 0),
+    since: [...durable.latePositions(), ...durable.coming.filter(([, since]) => since.length > 0)],
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     newestLeadMs: durable.newestLeadMs,
@@ -175,12 +202,25 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
 /** Null if the row has another form than any version gave it. */
 export function sessionRowOf(value: Uint8Array): SessionRow | null {
   try {
-    const stored: unknown = unpack(value);
-    const row = Array.isArray(stored) ? fromShortRow(stored as unknown as ShortRow) : stored; // The check below covers both.
-    return isSessionRow(row) ? row : null;
+    const [stored, amendment] = unpackMultiple(value) as [unknown, Amendment?];
+    const row = checkedRowOf(stored);
+    return row === null || amendment === undefined ? row : amended(row, amendment);
   } catch {
     return null; // No msgpack.
   }
+}
+
+function checkedRowOf(stored: unknown): SessionRow | null {
+  const row = Array.isArray(stored) ? fromShortRow(stored as unknown as ShortRow) : stored; // The check below covers both.
+  return isSessionRow(row) ? row : null;
+}
+
+function amended(whole: SessionRow, [stored, removed]: Amendment): SessionRow | null {
+  const row = checkedRowOf(stored);
+  if (row === null) return null;
+  const byFilter = new Map([...whole.subscriptions, ...row.subscriptions].map((request) => [request.filter, request]));
+  for (const filter of removed) byFilter.delete(filter);
+  return { ...row, subscriptions: [...byFilter.values()] };
 }
 
 /** What all versions wrote. */
@@ -198,8 +238,12 @@ export function progressRowOf(value: Uint8Array): ProgressRow {
 
 /** The filters of a session row whose messages are kept. A damaged row has none. */
 export function keptFiltersOf(session: Uint8Array): string[] {
+  return keptFiltersIn(sessionRowOf(session));
+}
+
+export function keptFiltersIn(row: SessionRow | null): string[] {
   try {
-    return (sessionRowOf(session)?.subscriptions ?? []).filter(isKept).map(({ filter }) => filter);
+    return (row?.subscriptions ?? []).filter(isKept).map(({ filter }) => filter);
   } catch {
     return [];
   }

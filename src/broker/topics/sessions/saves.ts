@@ -6,7 +6,8 @@ import type { Sleep } from '../homes/ports.js';
 import { type Change, type Hold, SAVE } from '../homes/requests.js';
 import type { Holding } from './holding.js';
 import type { SessionSaves } from './ports.js';
-import { encodeProgress, encodeSession } from './rows.js';
+import { type RowChange, takeRowChange } from './row-changes.js';
+import { encodeProgress } from './rows.js';
 
 /** A request is closed when it has so many changes, or bytes of rows. */
 const CHANGES_MAX = 1024;
@@ -76,10 +77,12 @@ export class Saves implements SessionSaves {
     this.#context.holder.reports.beforeRequest(holding);
     const { key, epoch, unsaved } = holding;
     const durable = last === 'ends' ? null : session.durable;
-    const isRecordDirty = durable?.isRecordDirty === true;
-    const row = isRecordDirty ? encodeSession(this.#context, session, durable) : (unsaved?.transientRow ?? null);
+    const rowChange: RowChange =
+      durable?.isRecordDirty === true
+        ? takeRowChange(this.#context, session, durable, holding, sleep !== undefined)
+        : { session: unsaved?.transientRow ?? null, filters: null };
+    const { session: row, filters, amendment } = rowChange;
     const progress = durable?.isProgressDirty === true ? encodeProgress(this.#context, session, durable, sleep !== undefined) : null;
-    const filters = isRecordDirty ? [...durable.filters.keys(), ...durable.coming.map(([filter]) => filter)] : null;
     let waiters: readonly (() => void)[] = unsaved?.waiters ?? NONE;
     if (durable !== null) {
       durable.isRecordDirty = false;
@@ -94,10 +97,11 @@ export class Saves implements SessionSaves {
     holding.saving += 1;
     const { wills = NONE, messages = NONE } = unsaved ?? {};
     let change: Change = { key, epoch, serial: holding.serial, session: row, progress, filters, wills, messages, last };
+    if (amendment !== undefined) change = { ...change, amendment };
     if (wills.length > 0) change = { ...change, tenantNumber: this.#context.tenants.numberToStore(session.tenant) };
     batch.changes.push(sleep === undefined ? change : { ...change, sleep });
     batch.senders.push({ holding, waiters });
-    batch.bytes += key.length + (row?.length ?? 0) + (progress?.length ?? 0);
+    batch.bytes += key.length + ((row ?? amendment?.row)?.length ?? 0) + (progress?.length ?? 0);
   }
 
   #send({ home, changes, senders }: Batch): void {

@@ -107,7 +107,7 @@ function endDurable(context: ShardContext, session: Session): void {
   forgetPulls(context, durable);
   durable.goBehind();
   if (session.state === 'ended') context.cursors.leftoverCounts.add(durable);
-  durable.filters.clear();
+  durable.removeAllFilters();
   context.holder.offline.delete(session);
   if (session.state === 'ended') forgetReceivedOf(context, durable);
 }

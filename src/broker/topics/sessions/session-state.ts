@@ -122,6 +122,7 @@ function decodeDurable(state: DurableState): DurableSession {
     cursor.restoreStretches(stretches);
   }
   durable.coming = state.since;
+  durable.hasCommittedWatches = false;
   durable.leftAtMs = state.leftAtMs ?? 0;
   durable.restored = state.restored;
   durable.newestLeadMs = state.newestLeadMs;

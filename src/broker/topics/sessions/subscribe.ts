@@ -1,11 +1,11 @@
 import type { SubscribeRequest, SubscribeResult } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteRecord, whenSaved } from '../cursors/turn.js';
+import { isRowStored, noteRecord, whenSaved } from '../cursors/turn.js';
 import { dropRetainedReplay, subscribeInOrder } from '../retained/retained-replay.js';
 import { leaveShared } from '../shared/membership.js';
 import { claimExclusive, releaseExclusive } from './exclusive.js';
-import { addFilters, announceFilters, dropFilter } from './kept-filters.js';
+import { addFilters, announceFilters, dropFilter, isRepeated } from './kept-filters.js';
 import { OpenSubscribes } from './open-subscribes.js';
 
 const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, retained: [], more: [] };
@@ -22,6 +22,10 @@ export function subscribeSession(
 ): void {
   claimExclusive(context, session, requests, (isRefused) => {
     const free = requests.filter((request) => !isRefused(request));
+    if (free.length === requests.length) {
+      subscribeFree(context, session, requests, done);
+      return;
+    }
     subscribeFree(context, session, free, (results) => {
       const byRequest = new Map(free.map((request, i) => [request, results[i]]));
       done(requests.map((request) => byRequest.get(request) ?? NOT_GRANTED));
@@ -36,6 +40,7 @@ function subscribeFree(
   requests: readonly SubscribeRequest[],
   done: (results: readonly SubscribeResult[]) => void,
 ): void {
+  const changesNothing = session.durable !== null && requests.every((request) => isRepeated(context, session, request));
   session.openSubscribes ??= new OpenSubscribes();
   const open = session.openSubscribes;
   for (const { filter } of requests) open.begin(filter);
@@ -52,6 +57,14 @@ function subscribeFree(
       if (status === 'granted') continue;
       releaseExclusive(context, session, requests[i].filter);
       session.durable?.endOpening(requests[i].filter);
+    }
+    // The row lists the filters whose retained messages the client is still owed.
+    if (changesNothing && (session.retainedDelivery?.unfinished.size ?? 0) > 0) noteRecord(context, session);
+    if (changesNothing && isRowStored(session)) {
+      close(true);
+      done(results);
+      end();
+      return;
     }
     const refuse = (): void => {
       // Each of the two waits may end first.
@@ -73,7 +86,7 @@ function subscribeFree(
       done(results);
       end();
     };
-    const granted = requests.filter((_, i) => results[i].status === 'granted');
+    const granted = changesNothing ? [] : requests.filter((_, i) => results[i].status === 'granted');
     addFilters(context, session, granted, () => {
       if (session.durable === null) grant();
       else whenSaved(context, session, grant); // What is promised here outlives this process: the rows first.
@@ -85,12 +98,11 @@ function subscribeFree(
 export function unsubscribeSession(context: ShardContext, session: Session, filters: readonly string[]): readonly boolean[] {
   context.gathering.flushFor(filters);
   const existed = context.broker.unsubscribe(session, filters);
-  const { durable } = session;
   for (const filter of filters) {
     dropRetainedReplay(session, filter);
     releaseExclusive(context, session, filter);
     leaveShared(context, session, filter);
-    if (durable !== null) dropFilter(durable, filter);
+    dropFilter(session, filter);
   }
   noteRecord(context, session);
   return existed;

@@ -19,10 +19,12 @@ import { keepSession, onDeadline, scheduleExpiry, scheduleWill, setDeadline } fr
     restoreSession    a deadline, an operator or another user needs it, or its holder has died. It is offline on the home's own shard
 */
 
-export function wakeForClient(context: ShardContext, key: string, [stored, progress, placedRevision]: PackedWoken): Arrival {
+export function wakeForClient(context: ShardContext, key: string, woken: PackedWoken): Arrival {
+  const [stored, progress, placedRevision, hasCommittedWatches = false] = woken;
   const row = sessionRowOf(stored);
   assert(row !== null, 'the home has read the row');
   const session = sessionOfRows(context, key, row, progress, placedRevision);
+  if (session.durable !== null) session.durable.hasCommittedWatches = hasCommittedWatches;
   // The connection cancels these, unless it has gone.
   resumeDeadlines(session, row);
   return { session, subscriptions: row.subscriptions, hasSlept: true };

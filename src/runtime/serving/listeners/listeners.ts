@@ -25,6 +25,7 @@ import { claimSocketPath, removeSocket } from '../../../transport/socket-path.js
 import { chooseTlsEngine, type TlsEngineChoice } from '../../../transport/tls/choose-engine.js';
 import { claimPort } from '../../../transport/websocket/claim-port.js';
 import { ListenerCells } from '../../core/threads/listener-cells.js';
+import { PlaceCells } from '../../core/threads/place-cells.js';
 import { TlsFiles } from '../../core/tls/tls-files.js';
 import type { ListenerHandOver, ShardHandOver } from '../shard/orders.js';
 import { EarlyArrivals } from './early-arrivals.js';
@@ -81,6 +82,7 @@ export class Listeners {
   readonly #log: Logger;
   readonly #acceptor: Acceptor;
   readonly #cells: ListenerCells;
+  readonly #placeCells = PlaceCells.createMemory();
   /** Counters of main's acceptor, by COUNTER. */
   readonly #counters: Float64Array = new Float64Array(COUNTERS_COUNT);
 
@@ -258,9 +260,9 @@ export class Listeners {
   }
 
   /** Listeners for a shard that starts. */
-  handOver(): Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'tls'> {
+  handOver(): Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'placeCells' | 'tls'> {
     const tls = new Map([...this.certificates.all].filter(([tag]) => tag !== HTTP_TAG && tag !== MANAGEMENT_TAG));
-    return { listeners: this.#forShards(), listenerCells: this.#cells.memory, tls };
+    return { listeners: this.#forShards(), listenerCells: this.#cells.memory, placeCells: this.#placeCells, tls };
   }
 
   #forShards(): ListenerHandOver[] {

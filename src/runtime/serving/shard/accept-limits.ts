@@ -22,6 +22,13 @@ export class AcceptLimits {
     return limit === null;
   }
 
+  /** Whether the node and the listener have fewer connections than this share of their limits. */
+  isBelow({ tag, connections_max: connectionsMax }: ListenerDefinition, nodeConnectionsMax: number, share: number): boolean {
+    return (
+      this.#cells.total < nodeConnectionsMax * share && (connectionsMax === 0 || this.#cells.connectionsOf(tag) < connectionsMax * share)
+    );
+  }
+
   #reachedLimitOf({ tag, connections_max: connectionsMax, connections_per_second_max: perSecondMax }: ListenerDefinition): string | null {
     if (connectionsMax > 0 && this.#cells.connectionsOf(tag) >= connectionsMax) return "the listener's connections_max";
     const isInRate = perSecondMax === 0 || this.#cells.admits(tag, { connectionsMax, perSecondMax }, this.#clock.monotonicMs());

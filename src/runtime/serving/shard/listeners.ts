@@ -3,10 +3,12 @@ import { assert } from '../../../base/assert.js';
 import { CAUSE } from '../../../broker/topics/cause.js';
 import type { ListenerDefinition } from '../../../settings/listeners.js';
 import { COUNT, LISTENERS_MAX } from '../../../telemetry/metrics/slots.js';
+import { NativeTransport } from '../../../transport/native/native-transport.js';
 import type { ConnectionId, PeerFacts } from '../../../transport/ports.js';
 import type { TlsMaterial } from '../../../transport/tls/material.js';
 import type { ListenerCells } from '../../core/threads/listener-cells.js';
 import { AcceptLimits } from './accept-limits.js';
+import { type MovedConnection, type MovingListeners, ShardConnectionMoves } from './connection-moves.js';
 import { CredentialWatch } from './credential-watch.js';
 import { type Gates, ListenerGates } from './listener-gates.js';
 import type { ListenerHandOver, ShardHandOver } from './orders.js';
@@ -18,7 +20,9 @@ const WAITING_MAX = 10_000;
 /** Ticks between two looks at deadlines. */
 const DEADLINE_TICKS = 5;
 
-/** One listener as this shard has it. */
+/** One listener as this shard has it. */ /** Connections move only while the node and their listener are below this share of their limits. */
+const MOVING_LIMIT_SHARE = 7 / 8;
+
 interface Listener extends Gates {
   handOver: ListenerHandOver;
   /** It listens no more. What it had accepted before still comes. */
@@ -33,7 +37,7 @@ interface Listener extends Gates {
  *   their fallback         descriptor -> node:net [-> ProxyGate] [-> TlsGate] [-> node:http, ws] -> virtual connection
  *   ws by uWebSockets.js   listens by itself -> virtual connection
  */
-export class ShardListeners {
+export class ShardListeners implements MovingListeners {
   readonly #parts: ShardParts;
   readonly #handOver: ShardHandOver;
   readonly #cells: ListenerCells;
@@ -46,11 +50,13 @@ export class ShardListeners {
   readonly #early: { readonly tag: number; readonly descriptor: number }[] = [];
   /** The listener's tag, by ConnectionId. 0: it was not accepted. */
   readonly #tags: number[] = [];
-  /** The origins of all but plain connections. They are noted at once, because a client may be gone when its login is read. */
+  /** The origins of all but plain connections that have not moved. They are noted at once, because a client may be gone when its login is read. */
   readonly #knownOrigins: Map<ConnectionId, Origin> = new Map();
   readonly #credentials: CredentialWatch = new CredentialWatch();
   readonly #gates: ListenerGates;
   readonly #limits: AcceptLimits;
+  /** Null if connections cannot move: there is one shard, or a cluster, or no native reactor. */
+  readonly #moves: ShardConnectionMoves | null = null;
   #ticks = 0;
   #isClosed = false;
 
@@ -61,6 +67,10 @@ export class ShardListeners {
     this.#onOpen = onOpen;
     this.#gates = new ListenerGates(parts, handOver, (definition, connection, peer) => this.#enterKnown(definition, connection, peer));
     this.#limits = new AcceptLimits(parts.listenerCells, parts.clock, parts.log);
+    const { transport, places, engine, engines, clock } = parts;
+    if (places === null || !(transport instanceof NativeTransport)) return;
+    this.#moves = new ShardConnectionMoves({ transport, places, fronts: engine.context.peers, listeners: this, clock });
+    engines.mqtt.moves = this.#moves;
   }
 
   /** Sockets that are no connections yet. */
@@ -141,6 +151,29 @@ export class ShardListeners {
     }
   }
 
+  /** A certificate or pre-shared key is watched by the shard that has checked it. Near a limit, another client could take the place. */
+  describe(connection: ConnectionId): ReturnType<MovingListeners['describe']> {
+    const tag = this.#tags[connection] ?? 0;
+    if (this.#mqttListenerWithRoom(tag, MOVING_LIMIT_SHARE) === null) return null;
+    const origin = this.#parts.origins.of(connection);
+    return origin.certificate !== null || origin.pskIdentity !== '' ? null : [tag, origin];
+  }
+
+  attach([token, tag, origin]: MovedConnection, onAttached: (connection: ConnectionId) => void): void {
+    const { transport } = this.#parts;
+    if (this.#isClosed || !(transport instanceof NativeTransport)) return;
+    const definition = this.#mqttListenerWithRoom(tag, 1);
+    if (definition === null) {
+      transport.closeDetached(token);
+      return;
+    }
+    const connection = transport.attach(token, this.#gates.optionsOf(definition));
+    if (connection < 0) return;
+    this.#knownOrigins.set(connection, origin);
+    onAttached(connection);
+    this.#enter(definition, connection);
+  }
+
   /** The material may be that of a listener which has given way to another program, and which the shard does not have. */
   setMaterial(tag: number, material: TlsMaterial): void {
     const listener = this.#byTag[tag];
@@ -159,12 +192,14 @@ export class ShardListeners {
     this.#tags[connection] = 0;
     this.#knownOrigins.delete(connection);
     this.#credentials.delete(connection);
+    this.#moves?.onReleased(connection);
     if (tag > 0) this.#cells.add(tag, this.#handOver.shard, -1);
   }
 
   /** Every tick of the shard. */
   tick(): void {
     this.#adoptEarly();
+    if (this.#moves?.takeBackDue() === true) this.#parts.transport.submit();
     this.#ticks += 1;
     if (this.#ticks % DEADLINE_TICKS !== 0) return;
     this.#gates.enforceDeadlines();
@@ -219,6 +254,12 @@ export class ShardListeners {
 
   #admits(listener: ListenerDefinition): boolean {
     return this.#limits.admits(listener, this.#handOver.settings.mqtt.connections_max);
+  }
+
+  #mqttListenerWithRoom(tag: number, share: number): ListenerDefinition | null {
+    const definition = this.#byTag[tag]?.definition;
+    if (definition?.protocol !== 'mqtt') return null;
+    return this.#limits.isBelow(definition, this.#handOver.settings.mqtt.connections_max, share) ? definition : null;
   }
 
   #enter(listener: ListenerDefinition, connection: ConnectionId): void {

@@ -53,6 +53,8 @@ export interface ShardHandOver {
   readonly listeners: readonly ListenerHandOver[];
   /** Connections by listener: memory of ListenerCells. */
   readonly listenerCells: SharedArrayBuffer;
+  /** See `PlaceCells`. */
+  readonly placeCells?: SharedArrayBuffer;
   /** Certificates and keys by the listener's tag, as far as they are there. */
   readonly tls: ReadonlyMap<number, TlsMaterial>;
   /** The shard takes the place of one that died. */

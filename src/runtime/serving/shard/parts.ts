@@ -29,6 +29,7 @@ import { Links } from '../../core/links/links.js';
 import type { ShardLinks } from '../../core/links/ports.js';
 import { BufferGarbage } from '../../core/threads/buffer-garbage.js';
 import { ListenerCells } from '../../core/threads/listener-cells.js';
+import { PlaceCells } from '../../core/threads/place-cells.js';
 import { PortLogger } from '../../core/threads/port-logger.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import { ThreadCells } from '../../core/threads/thread-cells.js';
@@ -63,6 +64,8 @@ const CONNECTIONS_SPARE = 1024;
 export interface ShardParts {
   readonly cells: ThreadCells;
   readonly listenerCells: ListenerCells;
+  /** Null unless this is one of several shards of a single node. */
+  readonly places: PlaceCells | null;
   readonly log: PortLogger;
   readonly platform: ShardPlatform;
   readonly clock: Clock;
@@ -123,7 +126,7 @@ export function buildShard(
   { journal, spareTime }: Pick<ShardParts, 'journal' | 'spareTime'>,
   site: ClusterSite | null = null,
 ): ShardParts {
-  const { settings, peers } = handOver;
+  const { settings, peers, placeCells } = handOver;
   const front = site?.lane?.front;
   const cells = new ThreadCells(handOver.cells);
   const log = new PortLogger(post, cells);
@@ -137,6 +140,7 @@ export function buildShard(
   const base: BaseParts = {
     cells,
     listenerCells: new ListenerCells(handOver.listenerCells, peers.length),
+    places: site === null && peers.length > 1 && placeCells !== undefined ? new PlaceCells(placeCells, handOver.shard) : null,
     log,
     platform,
     clock,
@@ -249,6 +253,7 @@ function openEngine(
     arrivals,
     random: platform.random,
     pauseRules: platform.pauseRules,
+    sessionPlaces: parts.places,
     log,
     metrics,
     shardCount: links.shardCount,

@@ -48,7 +48,7 @@ class HomeRig {
         read: (key) => (this.rows.has(key) ? { session: STATE, progress: null } : null),
       },
       fronts: { self: 0, fronts: this.linked, askFront } as unknown as FrontRequests,
-      sleep: { has: () => false, mayResume: () => false, wake: () => assert.fail('no session sleeps') },
+      sleep: { has: () => false, resume: () => null, wake: () => assert.fail('no session sleeps') },
       restores: { add: (steps) => void (this.queuedRestores?.push(steps) ?? finishNow(steps)) },
       nowMs: () => this.nowMs,
       later: (run) => void this.#later.push(run),

@@ -52,7 +52,7 @@ test('the answer to an earlier pull does not end a later pull of the same group'
 test('a filter keeps its empty map while a request for its positions is open', () => {
   const durable = sessionWithCursor();
   const since = new Map<number, number>();
-  durable.filters.set('b/#', since);
+  durable.addFilter('b/#', since);
   durable.following = 1;
   durable.forgetSince();
   since.set(3, 20);

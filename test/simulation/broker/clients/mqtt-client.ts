@@ -5,7 +5,7 @@ import type { Action, MqttProfile, Qos } from '../plan.js';
 import { Actor } from '../scheduler.js';
 import { MqttLink } from './mqtt-link.js';
 import { MqttPublisher } from './mqtt-publisher.js';
-import { MqttSubscriber } from './mqtt-subscriber.js';
+import { IDLE_PACKET_ID, MqttSubscriber } from './mqtt-subscriber.js';
 import type { Client, Stage } from './stage.js';
 
 const RECONNECT_MS = 40;
@@ -163,6 +163,7 @@ export class MqttClient implements Client {
   #onPacket(connection: Connection, packet: Packet): void {
     const { link } = connection;
     const { messageId = 0 } = packet;
+    if (packet.cmd === 'suback' && messageId === IDLE_PACKET_ID) return;
     if (packet.cmd === 'disconnect') this.#noteDisconnection(connection);
     if (packet.cmd === 'connack') this.#onConnack(connection, packet);
     else if (packet.cmd === 'publish') this.#subscriber.onPublish(link, packet);
@@ -187,7 +188,7 @@ export class MqttClient implements Client {
     if (this.#profile.isPersistent && (!sessionPresent || this.#sessionMs === NEVER)) this.#sessionMs = nowMs;
     if (connection.will !== null) connection.will.acceptedMs = nowMs;
     connection.isAccepted = true;
-    this.#subscriber.onConnected();
+    this.#subscriber.onConnected(connection.link);
     this.#subscriber.ask(connection.link);
     this.#publisher.resume(connection.link, sessionPresent);
   }

@@ -6,6 +6,10 @@ import type { MqttLink } from './mqtt-link.js';
 
 /** Above the packet identifiers of the publisher. */
 const PACKET_ID = 1000;
+/** Of the subscriptions that change no delivery, and whose answers nobody waits for. */
+export const IDLE_PACKET_ID: number = PACKET_ID + 2;
+/** Nothing matches it. It makes the session's row so long that its changes are stored as amendments. */
+const LONG_FILTER = `$unused/${'x'.repeat(4200)}`;
 const SHARED = /^\$share\/[^/]+\//;
 
 /** The receiving half of an MQTT session. It has one subscription at most, so no message reaches it in two ways. */
@@ -15,6 +19,8 @@ export class MqttSubscriber {
   readonly #isPersistent: boolean;
   /** The QoS 2 messages that were not released yet, by packet identifier. */
   readonly #unreleased = new Map<number, ReceivedPublish>();
+  readonly #repeatsSubscription: boolean;
+  readonly #hasLongRow: boolean;
   #connections = 0;
   #wish: { readonly filter: string; readonly qos: Qos } | null = null;
   #subscription: Subscription | null = null;
@@ -24,6 +30,9 @@ export class MqttSubscriber {
     this.#client = client;
     this.#history = history;
     this.#isPersistent = isPersistent;
+    const random = client.scheduler.randomFor(`${client.name} habits`);
+    this.#repeatsSubscription = isPersistent && random.below(3) === 0;
+    this.#hasLongRow = isPersistent && random.below(4) === 0;
   }
 
   get pending(): string | null {
@@ -41,8 +50,12 @@ export class MqttSubscriber {
     if (this.#subscription !== null) this.#subscription.isEnded = true;
   }
 
-  onConnected(): void {
+  onConnected(link: MqttLink): void {
     this.#connections += 1;
+    const subscribe = (topic: string, qos: Qos | 0): void =>
+      link.send({ cmd: 'subscribe', messageId: IDLE_PACKET_ID, subscriptions: [{ topic, qos }] });
+    if (this.#hasLongRow) subscribe(LONG_FILTER, 0);
+    if (this.#repeatsSubscription && this.#wish !== null && this.pending === null) subscribe(this.#wish.filter, this.#wish.qos);
   }
 
   onSessionEnded(): void {
