@@ -400,6 +400,9 @@ void Reactor::maintain() {
 void Reactor::flushAll() {
   std::vector<Connection*>& dirty = output_.dirty();
   if (!dirty.empty()) output_.setNow(static_cast<uint32_t>((nowNs() - startedNs_) / 1'000'000));
+  // A few publishers that feed many subscribers get their acknowledgements first. Their next messages then arrive during the other writes.
+  auto hasNoMessages = [](const Connection* connection) { return connection->queuedMessages == 0; };
+  if (2 * std::ranges::count_if(dirty, hasNoMessages) < std::ssize(dirty)) std::ranges::partition(dirty, hasNoMessages);
   for (size_t at = 0; at < dirty.size(); at++) finishConnection(*dirty[at]);
   dirty.clear();
   output_.resetSegments();
