@@ -11,7 +11,7 @@ export class RunningConnectors {
   /** By the ids of their definitions. */
   readonly #runs = new Map<string, ConnectorRun>();
   readonly #stopping = new Set<ConnectorRun>();
-  /** By tenant. */
+  /** One lookout for each tenant. */
   readonly #lookouts = new Map<string, Lookout>();
   #wanted: ReadonlyMap<string, ConnectorPlan> = new Map();
 

@@ -21,7 +21,7 @@ const NONE = -1;
 /** `nothing`: no record for the sink has come. `unknown`: the lookout cannot tell, and has not waited. */
 export type Outlook = 'read' | 'nothing' | 'unknown';
 
-/** What the lookout has seen for one sink in one partition. */
+/** The offsets at which one sink has records in one partition, as far as the lookout has read. */
 interface Sighting {
   readonly watched: Cursor;
   /** The records from here to the lookout's position were all compared with the sink's filters. */
@@ -35,7 +35,7 @@ interface Sighting {
 
 export class Follower {
   readonly filters: readonly string[];
-  /** By the keys of the cursors. */
+  /** One sighting for each partition, by the key of its cursor. */
   readonly sightings: Map<string, Sighting> = new Map();
   /** Null unless the sink waits. */
   wake: (() => void) | null = null;

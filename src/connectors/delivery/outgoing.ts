@@ -79,7 +79,7 @@ export function outgoingOf(
   ];
 }
 
-/** What messages count against rates. */
+/** The number and size of the messages, as rate limits count them. */
 export function loadOf(messages: readonly NewMessage[]): Load {
   let bytes = 0;
   for (const { key, value, userHeaders } of messages) {

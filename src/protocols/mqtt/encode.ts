@@ -76,7 +76,7 @@ export interface CodesFields {
   readonly maxBytes: number;
 }
 
-/** With so many codes the remaining length takes one byte. */
+/** The most reason codes for which the remaining length of a SUBACK takes one byte. */
 const SHORT_SUBACK_CODES_MAX = 124;
 
 export function encodeSuback(fields: CodesFields): Uint8Array {

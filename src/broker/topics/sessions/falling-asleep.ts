@@ -40,7 +40,7 @@ export class FallingAsleep implements OfflineSessions {
     const context = this.#context;
     const isLate = !noteFlights(session) && this.#departures.maybeAdd(session, context.clock.monotonicMs());
     if (!isLate) noteRecord(context, session);
-    // What the client has acknowledged must not come again after a crash.
+    // Acknowledged messages must not be delivered again after a crash.
     else if (session.durable?.isProgressDirty === true) context.holder.saves.noteChanged(session);
     context.holder.notePlace(session);
     this.add(session);

@@ -40,7 +40,7 @@ export class Holding<Session> implements Hold {
   isDeferred = false;
   /** The filters that have changed since the home got a long row of this holding (row-changes.ts). Null if it has got none. */
   amendedFilters: Set<string> | null = null;
-  /** What the last row of this holding says. Null unless it is one of a connected client without a will (late-departures.ts). */
+  /** The terms in the last row of this holding. Null unless that row is of a connected client without a will (late-departures.ts). */
   connectedTerms: RowTerms | null = null;
   /** Null for most sessions most of the time. */
   unsaved: Unsaved | null = null;

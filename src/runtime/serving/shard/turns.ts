@@ -30,7 +30,7 @@ export class Turns {
   #isSpareScheduled = false;
   #isDeliverySoon = false;
   #isClosed = false;
-  /** What is left of the last tick. */
+  /** The steps of the last tick that have not run yet. */
   #tickSteps: (() => void)[] = [];
   /** Whether there was a turn since the last tick, other than its steps. If not, the next tick is one turn, which costs less. */
   #hasWorked = false;
