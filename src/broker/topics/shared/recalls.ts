@@ -4,9 +4,12 @@ import type { SharedQueueHost } from './ports.js';
 import type { QueuePart } from './queue-part.js';
 import type { SharedQueue } from './shared-queue.js';
 
-/** A recall is lost if the session's front dies or loses the session, so it is repeated, less and less often. */
+/**
+ * A recall is lost if the session's front dies or the session moves, so it is repeated. Its messages wait until then, also for a member
+ * that is back, so the pause stays short however long the outage was.
+ */
 const RETRY_MS_MIN = 500;
-const RETRY_MS_MAX = 30_000;
+const RETRY_MS_MAX = 2000;
 
 interface Recall {
   readonly queue: SharedQueue;
