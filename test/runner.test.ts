@@ -58,6 +58,17 @@ test('runner: a report ends with the counts, and a failure has the command that 
   assert.deepEqual([...report.times.keys()], ['chart']);
 });
 
+test('runner: the summary of a failed check has its findings, however many lines follow them', () => {
+  const { Report } = load('report.js');
+  const lines: string[] = [];
+  const report = new Report({ isDetailed: false, allowedSkips: null, commandOf: () => '', print: (line: string) => lines.push(line) });
+  const output = `WRONG  cluster: a session is missing\n${'ok     store: a record\n'.repeat(50)}`;
+  report.add({ files: [], name: 'archive', command: 'check' }, { code: 1, output, wallMs: 1, cpuMs: 1 });
+  lines.length = 0;
+  report.finish();
+  assert.match(lines[0], /^✖ failed: archive.*\n {2}WRONG {2}cluster: a session is missing\n/);
+});
+
 test('runner: a failed test is printed with the last log lines of its broker', (context) => {
   const file = join(temporaryFolder(context), 'failing.test.js');
   const failureLog = new URL('./harness/failure-log.js', import.meta.url);

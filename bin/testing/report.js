@@ -13,6 +13,8 @@ const FILE_TIMES = /⏱ (\S+) (\d+) (\d+)\n/g;
 /** Node's reporter repeats the failures of a process after this line. */
 const FAILURES = '✖ failing tests:';
 const SUMMARY_LINES_MAX = 14;
+/** A compatibility check begins each finding with this word, and goes on with its other checks. */
+const FINDING = 'WRONG ';
 const SUMMARY_LINE_CHARS_MAX = 400;
 const NOT_CHOSEN = 'test name does not match pattern';
 
@@ -95,14 +97,16 @@ class Report {
   }
 }
 
-/** Returns the first failure of a process in a few lines, or the end of its output if it did not finish. @param {string} output */
+/** Returns the first failure of a process in a few lines, or else its findings or the end of its output. @param {string} output */
 function summarizeFailures(output) {
   const at = output.lastIndexOf(FAILURES);
   const lines = output
     .slice(at < 0 ? 0 : at + FAILURES.length)
     .split('\n')
     .filter((line) => line.trim() !== '' && !line.includes('node:internal/'));
-  const chosen = at < 0 ? lines.slice(-SUMMARY_LINES_MAX) : lines.slice(0, SUMMARY_LINES_MAX);
+  const findings = lines.filter((line) => line.startsWith(FINDING)).slice(0, SUMMARY_LINES_MAX);
+  const ending = findings.length > 0 ? findings : lines.slice(-SUMMARY_LINES_MAX);
+  const chosen = at < 0 ? ending : lines.slice(0, SUMMARY_LINES_MAX);
   return chosen.map((line) => `  ${line.slice(0, SUMMARY_LINE_CHARS_MAX)}`).join('\n');
 }
 
