@@ -185,7 +185,7 @@ function detailsOf(context: ShardContext, session: Session): SessionDetails {
     ...summaryOf(context, { session, subscriptions }),
     queuedBytes: session.queue?.bytes ?? 0,
     filters: subscriptions.map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
-    cursors: [...(durable?.cursors.values() ?? [])].map(({ group, floor, next, length, isLive }) => {
+    cursors: (durable?.cursors.views() ?? []).map(({ group, floor, next, length, isLive }) => {
       return { group, floor, next, taken: length, isLive };
     }),
     will:
@@ -261,7 +261,7 @@ function summaryOf(context: ShardContext, { session, subscriptions }: SessionVie
 }
 
 function positionOf(_context: ShardContext, durable: DurableSession): SessionPosition | null {
-  const groups = [...durable.cursors.values()].flatMap((cursor) => {
+  const groups = durable.cursors.views().flatMap((cursor) => {
     if (cursor.isLive) return []; // What is committed is pushed to it.
     let taken = 0;
     cursor.forEach((sequence) => {

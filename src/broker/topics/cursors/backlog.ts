@@ -1,5 +1,5 @@
 import type { QueueLimits } from '../../../auth/ports.js';
-import type { GroupLog, RecordVisitor } from '../../../journal/ports.js';
+import type { GroupId, GroupLog, RecordVisitor } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
@@ -9,12 +9,11 @@ import { ACTIVE_MS } from '../limits.js';
 import { dropFor } from '../observe/drop-for.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
-import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
-import { firstIn, lostOf, wantedOf } from './serve-pull.js';
+import { COUNT_WAITING, type CountedGroup, type CountRequest, RESTING_GROUPS, WEIGH_WAITING, type WeighedGroup } from './requests.js';
+import { firstIn, wantedOf } from './serve-pull.js';
 import { sampleBuckets } from './serve-survey.js';
 import { noteProgress } from './turn.js';
 
@@ -61,20 +60,26 @@ export function countBacklog(context: ShardContext, session: Session): void {
   durable.goBehind();
   const filters = durable.positions();
   const { openedCount } = durable;
-  askLeaders(context, session, durable, {
+  const { cursors } = durable;
+  // The progress row names where late filters begin until the cursors have passed those positions, and resting groups do not move.
+  const moving = durable.lateCount > 0 ? cursors.active() : cursors.open.values();
+  const open = Array.from(moving, ({ group, next }) => [group, next] as const);
+  askLeaders(context, session, durable, [...open, ...cursors.restingPositions()], {
     kind: COUNT_WAITING,
     weighed: null,
-    requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const), listsEmpty: true }),
-    take: (backlog, groups) => {
+    requestOf: (from) => ({ filters, from, listsEmpty: true, resting: from.filter(([group]) => !cursors.open.has(group)).length }),
+    take: (backlog, groups, from) => {
+      // An answer for fewer filters would move a cursor past the messages of a new subscription.
+      const isCurrent = durable.openedCount === openedCount;
       for (const [id, count, bytes, end, lost = 0] of groups) {
         backlog.messages += count;
         backlog.bytes += bytes;
         const cursor = durable.cursors.get(id);
         if (cursor === undefined) continue;
         if (count + lost > 0) cursor.waitedBelow = end;
-        // An answer for fewer filters would move the cursor past the messages of a new subscription.
-        else if (durable.openedCount === openedCount) cursor.catchUp(end);
+        else if (isCurrent) cursor.catchUp(end);
       }
+      if (isCurrent && groups.at(-1)?.[0] === RESTING_GROUPS) for (const [group] of from) durable.cursors.noteEmpty(group);
       // A cursor that has passed only the records of others is not worth a row: the stored one finds the same messages.
       if (durable.lateCount > 0) durable.noteProgress();
     },
@@ -85,44 +90,43 @@ function weighBacklog(context: ShardContext, session: Session, durable: DurableS
   const { queueMessagesMax: messagesMax, queueBytesMax: bytesMax } = limitsOf(context, session);
   const filters = durable.positions();
   const weighed: WeighedGroup[] = [];
-  askLeaders(context, session, durable, {
+  const all = Array.from(durable.cursors.active(), ({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
+  askLeaders(context, session, durable, all, {
     kind: WEIGH_WAITING,
     weighed,
-    requestOf: (cursors) => {
-      const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
-      return { session: durable.uid, filters, stretches, messagesMax, bytesMax, leftUs: durable.leftAtMs * 1000 };
-    },
+    requestOf: (stretches) => ({ session: durable.uid, filters, stretches, messagesMax, bytesMax, leftUs: durable.leftAtMs * 1000 }),
     take: (_backlog, groups) => weighed.push(...groups),
   });
 }
 
-/** One question to all groups of a session. */
-interface Round<Request, Answer> {
+/** One question to all groups of a session. Each leader gets the places that begin with its groups. */
+interface Round<Place, Request, Answer> {
   readonly kind: RequestKind<Request, Answer>;
   readonly weighed: Backlog['weighed'];
-  requestOf(cursors: readonly GroupCursor[]): Request;
-  take(backlog: Backlog, answer: Answer): void;
+  requestOf(places: readonly Place[]): Request;
+  take(backlog: Backlog, answer: Answer, places: readonly Place[]): void;
 }
 
-function askLeaders<Request, Answer>(
+function askLeaders<Place extends readonly [GroupId, ...number[]], Request, Answer>(
   context: ShardContext,
   session: Session,
   durable: DurableSession,
-  round: Round<Request, Answer>,
+  all: readonly Place[],
+  round: Round<Place, Request, Answer>,
 ): void {
-  const batches = context.peers.byLeader(durable.cursors.values(), ({ group }) => group);
+  const batches = context.peers.byLeader(all, ([group]) => group);
   if (batches.length === 0) {
     pull(context, session);
     return;
   }
   const backlog: Backlog = { awaited: batches.length, messages: 0, bytes: 0, weighed: round.weighed };
   durable.useBacklog(backlog);
-  for (const cursors of batches) {
-    const groups = cursors.map(({ group }) => group);
-    context.cursors.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
+  for (const places of batches) {
+    // No pull begins during a round, so one group can stand for all of its leader.
+    context.cursors.pulls.ask(durable, round.kind, [places[0][0]], round.requestOf(places), (answer) => {
       if (durable.backlog !== backlog) return;
       // If a lead has ended, the messages of its groups are not counted.
-      if (answer !== null) round.take(backlog, answer);
+      if (answer !== null) round.take(backlog, answer, places);
       backlog.awaited -= 1;
       if (backlog.awaited === 0) onAllAnswered(context, session, durable, backlog);
     });
@@ -132,26 +136,30 @@ function askLeaders<Request, Answer>(
 /** On the shard that leads the groups. @throws StoreError busy. */
 export function countWaiting(
   call: Call<unknown>,
-  { filters, from: positions, isExact, skipsBytes }: CountRequest,
+  { filters, from: positions, isExact, skipsBytes, resting = 0 }: CountRequest,
   listsEmpty: boolean,
 ): CountedGroup[] {
   const groups: CountedGroup[] = [];
-  for (const [id, start] of positions) {
+  // A group that has another leader by now is not listed either, and must not be taken for empty.
+  const firstResting = positions.every(([id]) => call.logOf(id) !== undefined) ? positions.length - resting : positions.length;
+  for (const [at, [id, start]] of positions.entries()) {
     const log = call.logOf(id);
     if (log === undefined) continue;
     let count = 0;
+    let lost = 0;
     for (const [filter, since] of filters) {
       for (const index of indexesOf(log, filter)) {
         const first = firstIn(log, since, start);
         if (index.last >= first) count += index.countFrom(first, isExact);
+        lost += index.countLost(first, log.nextSequence);
       }
     }
-    const lost = lostOf(log, filters, start, log.nextSequence);
     if (count > 0 && isExact === true) count = distinctOf(log, filters, start, count);
     if (count + lost > 0)
       groups.push([id, count, skipsBytes === true ? 0 : count * meanBytes(log, filters, start), log.nextSequence, lost]);
-    else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
+    else if (listsEmpty && at < firstResting) groups.push([id, 0, 0, log.nextSequence]);
   }
+  if (listsEmpty && firstResting < positions.length) groups.push([RESTING_GROUPS, 0, 0, 0]);
   return groups;
 }
 

@@ -16,7 +16,7 @@ export function countLeftovers(
   done: (leftovers: Leftovers) => void,
 ): void {
   const filters = [...new Map([...durable.coming, ...durable.positions()])];
-  const cursors = filters.length === 0 ? [] : [...durable.cursors.values()];
+  const cursors = filters.length === 0 ? [] : durable.cursors.views();
   // These were delivered, or are in flight, although earlier ones were not.
   const taken = cursors.reduce((sum, cursor) => sum + cursor.countFrom(cursor.next), 0);
   const from = cursors.map(({ group, next }) => [group, next] as const);

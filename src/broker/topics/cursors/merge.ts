@@ -23,7 +23,7 @@ export function mergeArrivals(context: ShardContext, session: Session, durable: 
     let first: GroupCursor | null = null;
     let order = Number.POSITIVE_INFINITY;
     let until = Number.POSITIVE_INFINITY;
-    for (const cursor of durable.cursors.values()) {
+    for (const cursor of durable.cursors.active()) {
       const of = cursor.arrivals.order;
       if (of === Number.POSITIVE_INFINITY) {
         if (!cursor.isLive) return;

@@ -31,7 +31,7 @@ export function pull(context: ShardContext, session: Session): void {
   if (session.isFullForNow || (queue !== null && (queue.length >= QUEUE_LOW || queue.bytes >= PULL_BYTES))) return;
   let groups = 0;
   let isAllAsked = true;
-  for (const cursor of durable.cursors.values()) {
+  for (const cursor of durable.cursors.active()) {
     if (!isHungry(cursor)) continue;
     groups += 1;
     isAllAsked &&= durable.pulls.has(cursor.group);
@@ -39,7 +39,7 @@ export function pull(context: ShardContext, session: Session): void {
   if (groups === 0) mergeArrivals(context, session, durable); // It has no groups yet, or all have caught up.
   if (isAllAsked) return;
   // A leader may answer within the call, and others be asked then. Each has one request of the session at a time.
-  for (const cursors of context.peers.byLeader(durable.cursors.values(), ({ group }) => group))
+  for (const cursors of context.peers.byLeader(durable.cursors.active(), ({ group }) => group))
     if (!cursors.some(({ group }) => durable.pulls.has(group))) pullFrom(context, session, durable, cursors.filter(isHungry), groups);
 }
 
@@ -112,7 +112,7 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
       return PUSH.left;
     }
     // Its subscription is under way. What comes meanwhile is noted, or it would come again from the log.
-    cursor = durable.cursorAt(logGroup, Math.min(sequence, overtaken));
+    cursor = durable.cursors.at(logGroup, Math.min(sequence, overtaken));
     cursor.isLive = true;
   }
   if (!cursor.isLive) return PUSH.left;

@@ -67,11 +67,16 @@ export interface DeliveredRequest {
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   /** Asks to list the groups without a waiting record too, which saves pulling from them. */
   readonly listsEmpty?: boolean;
+  /** With `listsEmpty`: so many groups at the end of `from` rest. One entry for `RESTING_GROUPS` may stand for the empty ones among them. */
+  readonly resting?: number;
   /** Asks for an exact count. A record that several filters match then counts once, unless the backlog is very long. */
   readonly isExact?: boolean;
   /** Asks not to estimate the bytes, for which records would have to be read. */
   readonly skipsBytes?: boolean;
 }
+
+/** In an answer it names the resting groups that are not listed. */
+export const RESTING_GROUPS: GroupId = -1;
 
 /** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */
 export type CountedGroup = readonly [group: GroupId, count: number, bytes: number, end: Sequence, lost?: number];

@@ -1,7 +1,7 @@
 import type { QueueLimits } from '../../../auth/ports.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
-import { GroupCursor } from '../cursors/group-cursor.js';
+import { Cursors } from '../cursors/cursors.js';
 import { type PushGap, startOfGaps } from '../cursors/push-gap.js';
 import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
 import type { OpenPull } from '../cursors/requests.js';
@@ -60,7 +60,7 @@ function withEntry<Value>(map: SparseMap<Value>, key: number, value: Value): Spa
 export class DurableSession {
   /** Random, for good: names the session to the owners of logs. */
   readonly uid: number;
-  readonly #cursors = new Map<GroupId, GroupCursor>();
+  readonly #cursors = new Cursors();
   #isLive = false;
   #lastGap: PushGap = NO_GAPS;
   readonly #filters = new Map<string, SparseMap<Sequence>>();
@@ -136,7 +136,7 @@ export class DurableSession {
     this.uid = uid;
   }
 
-  get cursors(): Map<GroupId, GroupCursor> {
+  get cursors(): Cursors {
     if (this.#lastGap.next !== null) this.#applyGaps();
     return this.#cursors;
   }
@@ -264,16 +264,6 @@ export class DurableSession {
   /** Something waits for its row: what follows waits with it, or it would overtake. */
   get isHolding(): boolean {
     return this.heldPublishes.length > 0 || this.heldCommits > 0;
-  }
-
-  /** A cursor that begins here, unless there is one. */
-  cursorAt(group: GroupId, next: Sequence): GroupCursor {
-    let cursor = this.cursors.get(group);
-    if (cursor === undefined) {
-      cursor = new GroupCursor(group, next);
-      this.cursors.set(group, cursor);
-    }
-    return cursor;
   }
 
   /** @param isRepeated its topic may have had another log the first time. */
@@ -405,7 +395,7 @@ export class DurableSession {
   forgetSince(): void {
     for (const filter of this.#late ?? []) {
       const since = this.#sinceOf(filter);
-      for (const [group, first] of since) if (first <= (this.cursors.get(group)?.floor ?? 0)) since.delete(group);
+      for (const [group, first] of since) if (first <= (this.cursors.floorOf(group) ?? 0)) since.delete(group);
       // The answer to an open request for positions is written into the map that the filter had when it was sent.
       if (this.following === 0) this.releaseSince(filter, since);
     }
@@ -423,10 +413,7 @@ export class DurableSession {
   goBehind(): void {
     this.#isLive = false;
     this.room = null;
-    for (const cursor of this.cursors.values()) {
-      cursor.isLive = false;
-      cursor.forgetArrivals();
-    }
+    this.cursors.goBehind();
   }
 
   settle(group: GroupId, sequence: Sequence): void {

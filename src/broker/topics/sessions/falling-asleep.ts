@@ -130,7 +130,7 @@ function readsMemoryStream({ broker, journal }: ShardContext, durable: DurableSe
   if (!versions.hasMemoryStreams) return false;
   const needsMore = ({ group, floor, length, stretches }: GroupCursor): boolean =>
     journal.isVolatile(group) && (length + stretches.length > 0 || durable.latestSince(group) > floor);
-  return [...durable.filters.keys()].some((filter) => versions.mayBeInMemory(filter)) || [...durable.cursors.values()].some(needsMore);
+  return [...durable.filters.keys()].some((filter) => versions.mayBeInMemory(filter)) || durable.cursors.views().some(needsMore);
 }
 
 function dueMsOf({ pendingWill, pendingWillAtMs, endsAtMs }: Session): number {

@@ -115,7 +115,7 @@ function takeStarts(context: ShardContext, session: Session, starts: GroupPositi
   const { durable } = session;
   const missing = starts.filter(([group]) => durable?.cursors.has(group) === false);
   if (durable === null || missing.length === 0) return;
-  for (const [group, first] of missing) durable.cursorAt(group, first);
+  for (const [group, first] of missing) durable.cursors.begin(group, first, false);
   durable.becomeBehind();
   noteProgress(context, session);
   if (session.slot >= 0) pull(context, session);
@@ -138,13 +138,12 @@ function place(
   for (const [at, placed] of positions.entries()) {
     const since = sinceOf(at);
     for (const [group, next] of placed) {
-      const cursor = durable.cursors.get(group);
-      const floor = cursor?.floor ?? reachable.find(([other]) => other === group)?.[1];
+      const floor = durable.cursors.floorOf(group) ?? reachable.find(([other]) => other === group)?.[1];
       // What is before is not for a new filter: the index may be older, for other sessions have it too. What was taken may be read again.
       if (floor === undefined) {
         // The pushes that came before this answer may still be gathered, and would have begun the cursor.
         const first = since === undefined ? next : Math.min(next, gathered?.get(group) ?? next);
-        durable.cursorAt(group, first).isLive = session.slot >= 0;
+        durable.cursors.begin(group, first, session.slot >= 0);
         if (session.slot < 0) durable.becomeBehind();
         if (first < next) since?.set(group, next);
       } else if (since !== undefined && floor < next) since.set(group, next);
@@ -173,7 +172,7 @@ function ask(
   const { cursors, newestLeadMs } = durable;
   durable.following += 1;
   context.holder.reports.beforeRequest(holding);
-  context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...cursors.keys()], when, newestLeadMs }, (followed) => {
+  context.peers.ask(FOLLOW, home, { key, epoch, filters, read: cursors.groups(), when, newestLeadMs }, (followed) => {
     durable.following -= 1;
     if (followed === REFUSED) context.holder.fence(holding);
     done(followed === REFUSED || session.holding === null ? null : followed);

@@ -43,7 +43,9 @@ export function sessionOfRows(
   const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
   for (const [group, floor, settled, stretches = []] of progress?.cursors ?? []) {
     if (!lasts(group)) continue;
-    const cursor = durable.cursorAt(group, floor);
+    durable.cursors.begin(group, floor, false);
+    if (settled.length + stretches.length === 0) continue;
+    const cursor = durable.cursors.at(group, floor);
     for (const sequence of settled) cursor.takeAhead(sequence, true);
     cursor.restoreStretches(stretches);
   }

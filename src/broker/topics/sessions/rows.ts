@@ -6,6 +6,7 @@ import type { GroupPositions, SubscribeRequest } from '../../core/model.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import type { Cursors } from '../cursors/cursors.js';
 import type { SettledStretch } from '../cursors/taken-sequences.js';
 import { noteRecord } from '../cursors/turn.js';
 import { NOT_LOGGED } from '../ports.js';
@@ -28,6 +29,7 @@ import type { Will } from './will.js';
 
 /** Only a will is kept: the session ends with its connection. */
 export const TRANSIENT = 0;
+const NONE_SETTLED: readonly Sequence[] = [];
 
 /** The parts of a client's identity that its row does not have otherwise. The access rules need them when its will is due. */
 export type WillLogin = Pick<Identity, 'address' | 'source' | 'rules' | 'loggedInAs'>;
@@ -181,14 +183,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
   durable.hasStoredFlights = packedFlights !== null || flights.length > 0;
   const sentRetained = durable.sentRetained?.entries(storesQos1(session)) ?? [];
   const row: StoredProgress = {
-    cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {
-      const settled: Sequence[] = [];
-      cursor.forEach((sequence, isSettled) => {
-        if (isSettled) settled.push(sequence);
-      });
-      const { group, floor, stretches } = cursor;
-      return stretches.length === 0 ? [group, floor, settled] : [group, floor, settled, stretches];
-    }),
+    cursors: cursorRowsOf(durable.cursors),
     since: [...durable.latePositions(), ...durable.coming.filter(([, since]) => since.length > 0)],
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
@@ -197,6 +192,19 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     ...(fallsAsleep ? { counters: countersOf(session) } : {}),
   };
   return pack(sentRetained.length > 0 ? { ...row, sentRetained } : row);
+}
+
+function cursorRowsOf(cursors: Cursors): ProgressRow['cursors'] {
+  const rows: ProgressRow['cursors'][number][] = cursors.restingPositions().map(([group, floor]) => [group, floor, NONE_SETTLED]);
+  for (const cursor of cursors.open.values()) {
+    const settled: Sequence[] = [];
+    cursor.forEach((sequence, isSettled) => {
+      if (isSettled) settled.push(sequence);
+    });
+    const { group, floor, stretches } = cursor;
+    rows.push(stretches.length === 0 ? [group, floor, settled] : [group, floor, settled, stretches]);
+  }
+  return rows;
 }
 
 /** Null if the row has another form than any version gave it. */

@@ -97,7 +97,7 @@ function alone(delivery: Delivery, offset: number): Delivery {
 function encodeDurable(durable: DurableSession, referred: DurableState['restored']): DurableState {
   return {
     uid: durable.uid,
-    cursors: [...durable.cursors.values()].map((cursor) => {
+    cursors: durable.cursors.views().map((cursor) => {
       const taken: [Sequence, boolean][] = [];
       cursor.forEach((sequence, isSettled) => {
         taken.push([sequence, isSettled]);
@@ -117,7 +117,7 @@ function encodeDurable(durable: DurableSession, referred: DurableState['restored
 function decodeDurable(state: DurableState): DurableSession {
   const durable = new DurableSession(state.uid);
   for (const [group, next, taken, stretches] of state.cursors) {
-    const cursor = durable.cursorAt(group, next);
+    const cursor = durable.cursors.at(group, next);
     for (const [sequence, isSettled] of taken) cursor.takeAhead(sequence, isSettled);
     cursor.restoreStretches(stretches);
   }

@@ -9,7 +9,7 @@ import { DROP } from '../../../../src/telemetry/metrics/drops.js';
 const SESSION = {
   coming: [],
   positions: () => [['jobs', []]],
-  cursors: new Map([[1, { group: 1, next: 1, countedAhead: 0, countFrom: () => 0 }]]),
+  cursors: { views: () => [{ group: 1, next: 1, countedAhead: 0, countFrom: () => 0 }] },
 } as unknown as DurableSession;
 
 function openFront() {

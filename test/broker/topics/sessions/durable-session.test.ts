@@ -7,7 +7,7 @@ import { DurableSession } from '../../../../src/broker/topics/sessions/durable-s
 function sessionWithCursor(): DurableSession {
   const durable = new DurableSession(1);
   durable.restoreFilter('a/#', []);
-  durable.cursorAt(3, 10);
+  durable.cursors.at(3, 10);
   return durable;
 }
 
@@ -16,22 +16,22 @@ test('sessions that share their empty parts do not see the changes of each other
   busy.setSince('a/#', 3, 20);
   busy.beginPull(3, { ticket: 1 });
   busy.noteReceived(7, 3, false);
-  busy.cursorAt(3, 10).take(10);
-  busy.cursorAt(4, 10).restoreStretches([[12, 14, 2]]);
-  busy
-    .cursorAt(3, 10)
+  busy.cursors.at(3, 10).take(10);
+  busy.cursors.at(4, 10).restoreStretches([[12, 14, 2]]);
+  busy.cursors
+    .at(3, 10)
     .openArrivals()
     .push({ run: { count: 2 } } as Delivery, Float64Array.of(1));
 
   const factsOf = (durable: DurableSession): unknown[] => {
-    const { length, arrivals } = durable.cursorAt(3, 10);
+    const { length, arrivals } = durable.cursors.at(3, 10);
     return [
       durable.latestSince(3),
       durable.pulls.size,
       durable.receivedGroups.size,
       length,
       arrivals.length,
-      durable.cursorAt(4, 10).has(13),
+      durable.cursors.at(4, 10).has(13),
     ];
   };
   assert.deepEqual(factsOf(busy), [20, 1, 1, 1, 2, true]);
@@ -62,8 +62,8 @@ test('a filter keeps its empty map while a request for its positions is open', (
 function liveSession(lastGap: PushGap): DurableSession {
   const durable = sessionWithCursor();
   durable.followGaps(lastGap);
-  durable.cursorAt(3, 10).isLive = true;
-  durable.cursorAt(4, 10).isLive = true;
+  durable.cursors.at(3, 10).isLive = true;
+  durable.cursors.at(4, 10).isLive = true;
   durable.setSince('a/#', 4, 20);
   durable.becomeLive();
   return durable;
@@ -86,6 +86,6 @@ test('a session forgets its positions in a restarted group before it takes new o
   const durable = liveSession(start);
   start.next = { groups: [9], restarted: [], next: { groups: [4], restarted: [4], next: null } };
   assert.deepEqual(durable.positions(), [['a/#', []]]);
-  assert.equal(durable.cursorAt(4, 1).next, 1);
+  assert.equal(durable.cursors.at(4, 1).next, 1);
   assert.equal(durable.cursors.get(4)?.next, 1);
 });
