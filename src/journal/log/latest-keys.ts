@@ -4,6 +4,7 @@ import { eachRecord } from '../batch/each-record.js';
 import { CODEC } from '../batch/layout.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import type { Cleaned } from './cleaned.js';
+import { KeyOffsets, NO_OFFSET } from './key-offsets.js';
 import type { Partition } from './partition.js';
 import { SpentMarkers } from './spent-markers.js';
 
@@ -17,7 +18,7 @@ const SURVIVORS_MAX = 16_384;
 /** The newest offset of each key that one partition got since it was clean, up to an end. */
 interface PartitionKeys {
   readonly partition: Partition;
-  readonly newest: Map<string, Offset>;
+  readonly newest: KeyOffsets;
   /** Only records between were looked at: others stay. */
   readonly from: Offset;
   end: Offset;
@@ -72,7 +73,7 @@ export class LatestKeys {
     const cleanEnd = Math.max(from, cleaned.end);
     const keys: PartitionKeys = {
       partition,
-      newest: new Map(),
+      newest: new KeyOffsets(),
       from,
       end,
       seenEnd,
@@ -83,12 +84,10 @@ export class LatestKeys {
     };
     const unwanted = new UnwantedIn(partition);
     const collect = (record: BatchView): void => {
-      const key = keyOf(record);
-      const replaced = keys.newest.get(key);
-      if (replaced === undefined) this.#room -= key.length + KEY_EXTRA_BYTES;
+      const replaced = keys.newest.replace(record, record.offset);
+      if (replaced === NO_OFFSET) this.#room -= record.keyLength + KEY_EXTRA_BYTES;
       else unwanted.note(replaced);
       if (this.#isOver(keys, record)) unwanted.note(record.offset);
-      keys.newest.set(key, record.offset);
     };
     const lookUp = (record: BatchView): void => {
       if (!this.#stays(keys, record)) unwanted.note(record.offset);
@@ -101,7 +100,7 @@ export class LatestKeys {
     const reached = await scan(cleanEnd, end, ({ maxTimestamp }) => maxTimestamp <= youngestMs && !this.isFull, collect);
     if (reached === null) return null;
     keys.end = reached;
-    if (keys.newest.size <= SURVIVORS_MAX) keys.survivors = Float64Array.from(keys.newest.values()).sort();
+    if (keys.newest.size <= SURVIVORS_MAX) keys.survivors = keys.newest.ascendingOffsets();
     const spent = new SpentMarkers(this.#markersLeft);
     const seeAll = (batch: BatchView): boolean => {
       if (batch.baseOffset < seenEnd && !isLastStable(keys, batch)) spent.see(batch);
@@ -140,7 +139,7 @@ export class LatestKeys {
   #stays(keys: PartitionKeys, record: BatchView): boolean {
     const { offset } = record;
     const isListed = keys.survivors.length > 0 && offset >= keys.cleanEnd && offset < keys.end;
-    const isNewest = isListed ? includes(keys.survivors, offset) : (keys.newest.get(keyOf(record)) ?? 0) <= offset;
+    const isNewest = isListed ? includes(keys.survivors, offset) : keys.newest.get(record) <= offset;
     return isNewest && !this.#isOver(keys, record);
   }
 
@@ -237,11 +236,4 @@ class UnwantedIn {
   segments(): SegmentId[] {
     return this.#parts.flatMap(({ segment }, at) => (this.#has[at] ? [segment] : []));
   }
-}
-
-/** This method of buffers takes any bytes, which saves a view for each record. */
-const { latin1Slice } = Buffer.prototype as { latin1Slice(this: Uint8Array, from: number, to: number): string };
-
-function keyOf({ recordsBytes, keyOffset, keyLength }: BatchView): string {
-  return latin1Slice.call(recordsBytes, keyOffset, keyOffset + keyLength);
 }

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KeyOffsets, NO_OFFSET } from '../../../src/journal/log/key-offsets.js';
+
+function recordOf(key: string) {
+  return { recordsBytes: Buffer.from(`head${key}tail`, 'latin1'), keyOffset: 4, keyLength: key.length };
+}
+
+test('key offsets: they agree with a Map, also for so many keys that some hashes are equal', () => {
+  const offsets = new KeyOffsets();
+  const model = new Map<string, number>();
+  const keys = ['', '\0', '\0\0', '\xff', 'x'.repeat(100_000), ...Array.from({ length: 300_000 }, (_, at) => `${at * 7919}/meter`)];
+  for (const [at, key] of [...keys, ...keys.filter((_, index) => index % 3 === 0)].entries()) {
+    const offset = 2 ** 40 + at;
+    assert.equal(offsets.replace(recordOf(key), offset), model.get(key) ?? NO_OFFSET);
+    model.set(key, offset);
+  }
+  for (const key of [...keys, 'absent', '\0\0\0']) assert.equal(offsets.get(recordOf(key)), model.get(key) ?? NO_OFFSET);
+  assert.deepEqual(offsets.ascendingOffsets(), Float64Array.from(model.values()).sort());
+});
