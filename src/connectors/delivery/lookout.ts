@@ -39,9 +39,16 @@ export class Follower {
   readonly sightings: Map<string, Sighting> = new Map();
   /** Null unless the sink waits. */
   wake: (() => void) | null = null;
+  readonly #lookout: Lookout;
 
-  constructor(filters: readonly string[]) {
+  constructor(lookout: Lookout, filters: readonly string[]) {
+    this.#lookout = lookout;
     this.filters = filters;
+  }
+
+  /** See `Lookout.wait`. */
+  wait(cursors: readonly Cursor[]): Promise<Outlook> {
+    return this.#lookout.wait(this, cursors);
   }
 
   /** @returns the first offset from `from` on that may have a record for the sink. */
@@ -83,7 +90,7 @@ export class Lookout {
 
   /** The sink is a follower until the work ends. */
   async follow(filters: readonly string[], work: (follower: Follower) => Promise<void>): Promise<void> {
-    const follower = new Follower(filters);
+    const follower = new Follower(this, filters);
     this.#followers.add(follower);
     this.#byFilter = null;
     try {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReadPlace } from '../../broker/queues/connectors/ports.js';
 import { Unavailable } from '../ports.js';
 import { type Cursor, placeOfCursor, READ_BYTES, UNANSWERED_MS } from './log-reader.js';
-import type { Follower, Lookout } from './lookout.js';
+import type { Follower } from './lookout.js';
 import { type GapListener, PartitionPages } from './partition-pages.js';
 import type { ConnectorSite, SinkRecord } from './ports.js';
 
@@ -33,7 +33,7 @@ export interface MergeParts {
   readonly onGap: GapListener;
   /** Throws if the cursors no longer cover the sink's streams. */
   readonly checkStreams: () => void;
-  readonly following?: { readonly lookout: Lookout; readonly follower: Follower };
+  readonly follower?: Follower | undefined;
 }
 
 interface Input {
@@ -117,16 +117,16 @@ export class MergingReader {
 
   /** Resolves when there may be new records, or after about a second. @returns false if it is known that none of them is for the sink. */
   async wait(reader: string): Promise<boolean> {
-    const { site, tenant, following } = this.#parts;
+    const { site, tenant, follower } = this.#parts;
     const open = this.cursors.filter(({ next, stop }) => next < stop);
-    const outlook = (await following?.lookout.wait(following.follower, open)) ?? 'unknown';
+    const outlook = (await follower?.wait(open)) ?? 'unknown';
     if (outlook === 'unknown') await site.ask('wait', { tenant, places: open.map(placeOfCursor), reader });
     this.#skipUnwanted();
     return outlook !== 'nothing' || this.#inputs.some(({ pages }) => pages.heldBytes > 0);
   }
 
   #skipUnwanted(): void {
-    const follower = this.#parts.following?.follower;
+    const { follower } = this.#parts;
     if (follower === undefined) return;
     for (const { pages } of this.#inputs) pages.maybeSkipTo(follower.firstWantedFrom(pages.cursor.key, pages.cursor.next));
   }

@@ -178,8 +178,8 @@ export class SinkRun extends ConnectorRun {
           signal.throwIfAborted();
         },
       };
-      const collectorOf = (cursors: readonly Cursor[], more?: Pick<MergeParts, 'following'>): Collector =>
-        new Collector(parts, new MergingReader({ ...merging, ...more }, cursors));
+      const collectorOf = (cursors: readonly Cursor[], follower?: Follower): Collector =>
+        new Collector(parts, new MergingReader({ ...merging, follower }, cursors));
       const redeliver = async (collected: Collected, name: string | null): Promise<void> => {
         const retry = { ...parts, site, progress, batches, partitions: this.#partitions, limits: delivery.batch };
         if (readKeys === undefined) await batches.deliver(collected, name);
@@ -201,13 +201,12 @@ export class SinkRun extends ConnectorRun {
       const cursors = this.#streamCursors(progress);
       if (cursors.length === 0) return;
       const pump = (collector: Collector): Promise<void> => this.#pump(collector, batches, delivery.batch, progress, signal);
-      const lookout = this.#lookout;
       // A sink with an end has to know that it has read everything up to a time.
       if (selection.input.streams.length > 0 || plan.definition.untilMs !== null) await pump(collectorOf(cursors));
       else
-        await lookout.follow(selection.input.filters, (follower) => {
+        await this.#lookout.follow(selection.input.filters, (follower) => {
           this.#follower = follower;
-          return pump(collectorOf(cursors, { following: { lookout, follower } }));
+          return pump(collectorOf(cursors, follower));
         });
     });
   }

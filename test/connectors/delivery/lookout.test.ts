@@ -70,10 +70,7 @@ class Plant {
       const onGap = ({ next }: { next: number }, to: number): void => {
         sink.missed += to - next;
       };
-      const reader = new MergingReader(
-        { site, tenant: 'default', isStrict: true, onGap, checkStreams() {}, following: { lookout, follower } },
-        cursors,
-      );
+      const reader = new MergingReader({ site, tenant: 'default', isStrict: true, onGap, checkStreams() {}, follower }, cursors);
       while (!this.isOver) {
         if (reader.isCaughtUp && !(await reader.wait(filter))) continue;
         await reader.fill();
