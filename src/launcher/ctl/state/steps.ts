@@ -143,7 +143,7 @@ export async function runSteps(call: Pick<RunCall, 'node' | 'terminal'>, steps: 
   return null;
 }
 
-/** A fleet has rules and users for each device, so many of their steps share a request. Hashing a password costs far more than a request. */
+/** Steps of the same kind are sent in one request. A step that needs a password hashed is sent alone, because that takes long. */
 function batchKindOf({ phase, question }: Step): 'rules' | 'users' | null {
   if (phase === 'access-rules') return 'rules';
   const isOfUser = Object.values(USER_LISTS).some(({ name }) => name === question.name);

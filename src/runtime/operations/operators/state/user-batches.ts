@@ -13,7 +13,7 @@ const OPERATIONS = [
   ['deletedUsers', USER_DELETE.name],
 ] as const;
 
-/** A list begins only if all before it have succeeded, so that no tags go to an account that somebody else has just created. */
+/** Applies the lists in order, and stops at a refusal. Otherwise an account that somebody else has just created could get the tags. */
 export async function putUsers(
   node: AskedNode,
   ask: AskOf<typeof STATE_USERS>,
@@ -27,7 +27,7 @@ export async function putUsers(
   return {};
 }
 
-/** Each request gets its usual answer, but their commands share one entry of the log. Deleting what is gone is no refusal. */
+/** Answers the requests as usual, but puts their commands into one entry of the log. Deleting a missing user counts as success. */
 async function answerTogether(
   node: AskedNode,
   requests: readonly object[],
