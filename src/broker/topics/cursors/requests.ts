@@ -67,7 +67,7 @@ export interface DeliveredRequest {
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   /** Asks to list the groups without a waiting record too, which saves pulling from them. */
   readonly listsEmpty?: boolean;
-  /** With `listsEmpty`: so many groups at the end of `from` rest. One entry for `RESTING_GROUPS` may stand for the empty ones among them. */
+  /** The number of resting groups (cursors.ts) at the end of `from`. With `listsEmpty`, the empty ones may be listed as `RESTING_GROUPS`. */
   readonly resting?: number;
   /** Asks for an exact count. A record that several filters match then counts once, unless the backlog is very long. */
   readonly isExact?: boolean;
@@ -75,7 +75,7 @@ export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   readonly skipsBytes?: boolean;
 }
 
-/** In an answer it names the resting groups that are not listed. */
+/** The group of an answer's last entry, if that stands for all resting groups that the answer does not list. */
 export const RESTING_GROUPS: GroupId = -1;
 
 /** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */
