@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STREAM_SCHEMA } from '../../src/settings/journal-schema.js';
 import { DROP } from '../../src/telemetry/metrics/drops.js';
+import { Device } from '../simulation/broker/routing/device.js';
 import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from '../simulation/broker/routing/scene.js';
 
 const FILTER = '$share/workers/jobs/#';
@@ -69,4 +70,58 @@ test('sessions: those that expire during a planned move of the leads count all t
     await scene.moveLeads();
     await scene.actor.sleep(5000);
     assert.equal(countEnded(), sessions * commands.length);
+  }));
+
+for (const [state, absenceMs, node] of [
+  ['sleep', 15_000, SUBSCRIBER],
+  ['are in the memory of another node', 100, PUBLISHER],
+] as const)
+  test(`sessions: those that ${state} let their clients in during a planned move of the leads`, () =>
+    playScene(async (scene) => {
+      const names = numbered('meter', 150);
+      for (const name of names) {
+        const device = new Device(scene.stageAt(SUBSCRIBER), name);
+        await device.resume();
+        await device.subscribe(`commands/${name}`);
+        device.endSession(3600);
+      }
+      await scene.actor.sleep(absenceMs);
+      const publisher = await scene.connect(PUBLISHER);
+      for (const name of names) assert.equal(await publisher.publish(`commands/${name}`, name), 0);
+
+      const moved = scene.moveLeads();
+      const devices = [];
+      const answers = [];
+      for (const name of names) {
+        devices.push(new Device(scene.stageAt(node), name));
+        answers.push(devices[devices.length - 1].resume());
+        await scene.actor.sleep(0.5);
+      }
+      await moved;
+      for (const answer of answers) assert.deepEqual(await answer, { reasonCode: 0, isPresent: true });
+      await scene.actor.sleep(2000);
+      assert.deepEqual(
+        devices.map(({ received }) => received),
+        names.map((name) => [name]),
+      );
+    }));
+
+test('sessions: clients that replace a stored session with a clean one stay connected during a planned move of the leads', () =>
+  playScene(async (scene) => {
+    const names = numbered('meter', 150);
+    for (const name of names) {
+      const device = new Device(scene.stageAt(SUBSCRIBER), name);
+      await device.resume();
+      device.endSession(3600);
+    }
+    await scene.actor.sleep(15_000);
+    const moved = scene.moveLeads();
+    const connected = [];
+    for (const name of names) {
+      connected.push(new Device(scene.stageAt(SUBSCRIBER), name).connect(false));
+      await scene.actor.sleep(0.5);
+    }
+    await Promise.all([moved, ...connected]);
+    await scene.actor.sleep(2000);
+    assert.equal([...scene.frontOf(SUBSCRIBER).sessions.values()].filter(({ state }) => state === 'online').length, names.length);
   }));

@@ -184,7 +184,7 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
   connection.will = isDenied ? null : will;
   connection.deniedWill = isDenied ? will : null;
   context.silence.cancel(connection.id);
-  connectSession(context.shard, connection, new MqttEntrance(context, connection, packet, entrant));
+  connectSession(context.shard, connection, () => new MqttEntrance(context, connection, packet, entrant));
 }
 
 /** Draws a client identifier of 96 random bits, preferably one whose session can be stored now. */

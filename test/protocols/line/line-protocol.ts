@@ -239,7 +239,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
     };
     const key = sessionKey(DEFAULT_TENANT, `line-${name}`);
     connection.tenant = context.tenantOf(DEFAULT_TENANT);
-    connectSession(context, connection, {
+    connectSession(context, connection, () => ({
       protocol: this,
       key,
       identity,
@@ -251,7 +251,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
       admit: () => connection.say('ok'),
       resend: ({ outbound }) => outbound?.forEach((id) => void connection.session?.resend(id)),
       finish() {},
-    });
+    }));
   }
 
   #onPublish(connection: LineConnection, qos: 0 | 1 | 2, isRetained: boolean, topic: string, payload: Uint8Array): void {

@@ -21,6 +21,8 @@ export abstract class TopicConnection extends Connection {
   deniedWill: Will | null = null;
   /** The rows of its session were committed before the client was let in. On a full disk they are not. */
   wasSavedAtEntry = false;
+  /** Begins the claim of its session anew. Null unless the client waits to be let in. */
+  claimAgain: (() => void) | null = null;
   readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();
   isHeldByJournal = false;
   /** The session this publisher waits for; null if none. */

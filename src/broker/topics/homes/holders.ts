@@ -172,7 +172,10 @@ export class Holders {
       if (isFree) this.#holders.set(key, { front, epoch, tenure });
       const holder = this.#holderOf(key);
       if (holder !== undefined && this.isCurrent(front, hold)) holder.tenure = tenure;
-      else fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: holder === undefined || holder.front === fronts.self });
+      else {
+        const isTakenBack = holder === undefined || holder.front === fronts.self || holder.epoch < epoch;
+        fronts.askFront(REVOKE, front, { key, epoch, isTakenBack });
+      }
     }
     if (holds.length === 0) this.#takeBackUnreported(front);
   }

@@ -31,7 +31,7 @@ export interface ReportedHold extends Hold {
 }
 
 export interface Revocation extends Hold {
-  /** No other connection has the session. The home took it back because it lost its link to the holder. */
+  /** No later connection has the session. The home has lost its link to the holder, or has a new leader that does not know the grant. */
   readonly isTakenBack: boolean;
 }
 

@@ -47,10 +47,14 @@ export interface Entrance {
   finish(session: Session): void;
 }
 
-/** Gives a client its session, wherever that is. The connection is `claiming` until the client is admitted, and may close at any step. */
-export function connectSession(context: ShardContext, connection: TopicConnection, entrance: Entrance): void {
+/**
+ * Gives a client its session, wherever that is. The connection is `claiming` until the client is admitted, and may close at any step.
+ * @param makeEntrance called for each attempt. Another one follows if the home takes its grant back (take-over.ts).
+ */
+export function connectSession(context: ShardContext, connection: TopicConnection, makeEntrance: () => Entrance): void {
   connection.phase = 'claiming';
-  runTask(context, connect(context, connection, entrance));
+  connection.claimAgain = () => connectSession(context, connection, makeEntrance);
+  runTask(context, connect(context, connection, makeEntrance()));
 }
 
 function* connect(context: ShardContext, connection: TopicConnection, entrance: Entrance): Task {
@@ -180,6 +184,7 @@ function* prepareAndSave(context: ShardContext, connection: TopicConnection, ses
 
 function bringOnline(context: ShardContext, connection: TopicConnection, session: Session, entrance: Entrance, isPresent: boolean): void {
   connection.phase = 'connected';
+  connection.claimAgain = null;
   session.becomeOnline();
   context.plans.onSessionChanged(session);
   entrance.admit(session, isPresent);

@@ -4,11 +4,13 @@ import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import { afterLinksFlushed } from '../../core/peers/round-trip.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { REFUSED } from '../homes/ports.js';
 import { type Claim, KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
+import { detachSession } from './disconnect.js';
 import { onPlaced } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
 import { endByTenant, endSession } from './session-end.js';
@@ -108,14 +110,30 @@ function giveAway(context: ShardContext, session: Session): Uint8Array {
 
 /** The home has given the session to another front, or has restored it from its rows. */
 function dropFenced(context: ShardContext, session: Session, isTakenBack: boolean): void {
+  const { connection } = session;
+  const isUnclaimed = isTakenBack && context.peers.isClustered;
+  if (isUnclaimed && connection?.phase === 'claiming') {
+    claimAgain(context, connection, session);
+    return;
+  }
   context.log.warn('session.lost', 'a shard dropped its copy of a session, which goes on from its stored state', {
     clientId: session.key,
     why: 'the session has a later holder',
   });
   // Many clients do not come back after they were taken over.
-  if (isTakenBack && context.peers.isClustered) session.connection?.end(CAUSE.unavailable, LINK_LOST);
-  else session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
+  if (isUnclaimed) connection?.end(CAUSE.unavailable, LINK_LOST);
+  else connection?.end(CAUSE.takenOver, TAKEN_OVER);
   endSession(context, session);
+}
+
+/** A new leader does not know the grants that its predecessor had not stored. The client has heard nothing yet, so it just waits longer. */
+function claimAgain(context: ShardContext, connection: TopicConnection, session: Session): void {
+  const { will, deniedWill } = connection;
+  detachSession(context, connection, false);
+  endSession(context, session);
+  connection.will = will;
+  connection.deniedWill = deniedWill;
+  connection.claimAgain?.();
 }
 
 /**

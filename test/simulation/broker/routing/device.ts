@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { Packet } from 'mqtt-packet';
 import { MqttLink } from '../clients/mqtt-link.js';
 import type { Stage } from '../clients/stage.js';
@@ -29,6 +30,14 @@ export class Device {
   async connect(isPersistent: boolean): Promise<void> {
     const properties = { sessionExpiryInterval: isPersistent ? 3600 : 0 };
     await this.#ask({ cmd: 'connect', protocolVersion: 5, clientId: this.#name, clean: true, keepalive: 0, properties });
+  }
+
+  /** Connects with a persistent session that may exist already. */
+  async resume(): Promise<{ reasonCode: number; isPresent: boolean }> {
+    const properties = { sessionExpiryInterval: 3600 };
+    const answer = await this.#ask({ cmd: 'connect', protocolVersion: 5, clientId: this.#name, clean: false, keepalive: 0, properties });
+    assert(answer.cmd === 'connack');
+    return { reasonCode: answer.reasonCode ?? 0, isPresent: answer.sessionPresent };
   }
 
   async subscribe(...filters: readonly string[]): Promise<void> {
