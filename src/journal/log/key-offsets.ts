@@ -10,6 +10,14 @@ const KEYS_FIRST = 16;
 const SLOT_WORDS = 2;
 /** The numbers of a key: its offset, and where its bytes end. */
 const KEY_NUMBERS = 2;
+const BYTES_GROWTH = 1.5;
+/** The slots and numbers of a key, just after they have doubled. */
+const KEY_EXTRA_BYTES = 2 * (2 * SLOT_WORDS * Int32Array.BYTES_PER_ELEMENT + KEY_NUMBERS * Float64Array.BYTES_PER_ELEMENT);
+
+/** The most memory that `KeyOffsets` holds for a key of this length. */
+export function memoryOfKey(length: number): number {
+  return BYTES_GROWTH * length + KEY_EXTRA_BYTES;
+}
 
 type Keyed = Pick<BatchView, 'recordsBytes' | 'keyOffset' | 'keyLength'>;
 
@@ -78,7 +86,7 @@ export class KeyOffsets {
     const start = this.#startOf(this.size);
     const end = start + keyLength;
     if (end > this.#bytes.length) {
-      const bytes = new Uint8Array(Math.ceil(1.5 * end));
+      const bytes = new Uint8Array(Math.ceil(BYTES_GROWTH * end));
       bytes.set(this.#bytes);
       this.#bytes = bytes;
     }

@@ -4,12 +4,10 @@ import { eachRecord } from '../batch/each-record.js';
 import { CODEC } from '../batch/layout.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import type { Cleaned } from './cleaned.js';
-import { KeyOffsets, NO_OFFSET } from './key-offsets.js';
+import { KeyOffsets, memoryOfKey, NO_OFFSET } from './key-offsets.js';
 import type { Partition } from './partition.js';
 import { SpentMarkers } from './spent-markers.js';
 
-/** A key counts for its bytes, and for so many more. */
-const KEY_EXTRA_BYTES = 80;
 /** Markers that one round removes at most, of all partitions: their offsets are held in memory. */
 const MARKERS_MAX = 500_000;
 /** Sorting the offsets of more keys would hold the thread for too long. */
@@ -85,7 +83,7 @@ export class LatestKeys {
     const unwanted = new UnwantedIn(partition);
     const collect = (record: BatchView): void => {
       const replaced = keys.newest.replace(record, record.offset);
-      if (replaced === NO_OFFSET) this.#room -= record.keyLength + KEY_EXTRA_BYTES;
+      if (replaced === NO_OFFSET) this.#room -= memoryOfKey(record.keyLength);
       else unwanted.note(replaced);
       if (this.#isOver(keys, record)) unwanted.note(record.offset);
     };

@@ -63,6 +63,14 @@ export class Cursors {
     return positions;
   }
 
+  /** The groups that are not live, each with the next sequence to read. */
+  behind(): [GroupId, Sequence][] {
+    const positions: [GroupId, Sequence][] = [];
+    for (const { group, next, isLive } of this.open.values()) if (!isLive) positions.push([group, next]);
+    for (const [group, value] of this.#resting) if (!isLiveValue(value)) positions.push([group, positionOf(value)]);
+    return positions;
+  }
+
   /** The cursors that take part in pulls and merges. All other groups rest and are live. */
   active(): Iterable<GroupCursor> {
     if (this.#restingBehind > 0) for (const [group, value] of this.#resting) if (!isLiveValue(value)) this.#wake(group, value);

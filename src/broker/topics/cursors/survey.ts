@@ -133,12 +133,7 @@ export class BacklogSurvey {
 
   #ask(host: SurveyHost, sessions: readonly Surveyed[]): void {
     const filters = sessions.map(({ durable }) => durable.positions());
-    const places = sessions.flatMap(({ durable: { cursors } }, at) =>
-      cursors
-        .views()
-        .filter(({ isLive }) => !isLive)
-        .map(({ group, next }) => ({ at, group, next })),
-    );
+    const places = sessions.flatMap(({ durable: { cursors } }, at) => cursors.behind().map(([group, next]) => ({ at, group, next })));
     const byLeader = host.peers.byLeader(places, ({ group }) => group);
     const batch: Batch = {
       sessions,

@@ -13,7 +13,10 @@ const OPERATIONS = [
   ['deletedUsers', USER_DELETE.name],
 ] as const;
 
-/** Applies the lists in order, and stops at a refusal. Otherwise an account that somebody else has just created could get the tags. */
+/**
+ * Applies the lists in order, and stops at the first refusal. A user may be refused because another operator has just created that name, and
+ * that account must not get the tags of the next list.
+ */
 export async function putUsers(
   node: AskedNode,
   ask: AskOf<typeof STATE_USERS>,
