@@ -1,7 +1,9 @@
-import { type HashTask, shortenTimeSlice, verifyTask } from '../src/runtime/serving/auth/hash-thread.js';
+import { chooseTimeSlice } from '../src/runtime/core/threads/time-slice.js';
+import { type HashTask, verifyTask } from '../src/runtime/serving/auth/hash-thread.js';
 
 /* Thread of the pool that verifies passwords. Started by runtime/serving/auth/hash-pool.ts, which calls `verify`. */
-shortenTimeSlice();
+// Niceness alone would make a shard that wakes on this core wait for some milliseconds.
+chooseTimeSlice(true);
 
 export function verify(task: HashTask): boolean {
   return verifyTask(task);

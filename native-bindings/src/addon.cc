@@ -115,7 +115,8 @@ napi_value writeChecksumsOf(napi_env env, napi_callback_info info) {
 
 napi_value threadSlice(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  uint64_t nanoseconds = static_cast<uint64_t>(arguments.integer(0, 100'000, 100'000'000));  // What the kernel takes.
+  uint64_t nanoseconds = static_cast<uint64_t>(arguments.integer(0, 0, 100'000'000));
+  arguments.require(nanoseconds == 0 || nanoseconds >= 100'000, "the kernel takes no slice below 100,000 ns");
   return arguments.isGood() ? toNumber(env, static_cast<double>(setThreadSlice(nanoseconds))) : nullptr;
 }
 

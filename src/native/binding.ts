@@ -179,7 +179,7 @@ export interface NativeBinding {
   /** At once: no thread is ended, nothing is written any more. */
   endProcess(exitCode: number): never;
   /**
-   * How long this thread may keep a core from one that wakes up: 100,000 to 100,000,000 ns.
+   * How long this thread may keep a core from one that wakes up: 100,000 to 100,000,000 ns, or 0 for the kernel's default.
    * @returns what is in force, 0 where the kernel has one slice for all (Linux before 6.12).
    */
   setThreadSlice(nanoseconds: number): number;

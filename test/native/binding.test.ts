@@ -95,8 +95,10 @@ test('binding: functions refuse arguments of the wrong type or range', () => {
 
 test('binding: a thread gets the slice that it asks for, where the kernel has one for each', () => {
   const native = binding();
+  const usual = native.setThreadSlice(0);
   const isOwn = native.setThreadSlice(100_000) > 0;
   assert.equal(native.setThreadSlice(200_000), isOwn ? 200_000 : 0);
+  assert.equal(native.setThreadSlice(0), usual);
   assert.throws(() => native.setThreadSlice(99_999), TypeError);
 });
 

@@ -22,6 +22,7 @@ import { type LaneDisks, openLaneDisks } from '../../cluster/member/lane-disks.j
 import { openInventoriedStore } from '../../core/data-directory/segment-inventory.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../../core/links/outbound-link.js';
 import { GarbageWatch } from '../../core/threads/garbage-watch.js';
+import { chooseTimeSlice } from '../../core/threads/time-slice.js';
 import { RemoteLink } from '../storage/remote-link.js';
 import type { ShardHandOver } from './orders.js';
 
@@ -37,6 +38,7 @@ export interface ShardPlatform {
   /** See `BrokerParts.pauseRules`. */
   readonly pauseRules?: PauseRules | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
+  readonly chooseTimeSlice: typeof chooseTimeSlice;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of a single node. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
@@ -69,6 +71,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     waits: systemWaits(),
     linkLimits: LINK_LIMITS_DEFAULT,
     garbage: new GarbageWatch(peers.length),
+    chooseTimeSlice,
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openInventoriedStore,
     checkStoreFiles,

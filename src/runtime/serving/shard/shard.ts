@@ -229,6 +229,7 @@ export class Shard {
     const { transport, metrics, platform } = this.#parts;
     transport.onTick();
     platform.garbage.look(memoryMaxBytes(this.#handOver.settings));
+    platform.chooseTimeSlice(this.#parts.spareTime.hasAny);
     metrics.settleSent(transport.counters[COUNTER.droppedQos0]);
     metrics.settleBytes(transport.counters[COUNTER.bytesIn], transport.counters[COUNTER.bytesOut]);
     this.#listeners.tick();

@@ -169,6 +169,7 @@ export class ShardThread implements Thread<ShardOrder> {
       // Every second thread gathers deliveries after any write to a subscriber.
       pauseRules: actor.scheduler.randomFor(`${actor.name} pauses`).below(2) === 0 ? EAGER_PAUSES : undefined,
       garbage: { look: () => {} },
+      chooseTimeSlice: () => {},
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
       remote: tiered?.bucket.remoteOf(actor),
