@@ -85,6 +85,9 @@ export class Holders {
   readonly #asked = new Set<Asked>();
   /** The times at which fronts without a link lose their sessions. */
   readonly #unlinkedUntilMs = new Map<Front, number>();
+  /** The keys that this leader has granted while it awaits the reports of the fronts. Null after that time. */
+  #firstGrants: Set<string> | null = null;
+  #startedMs = 0;
   #epoch = 0;
 
   constructor(parts: HoldersParts) {
@@ -108,7 +111,9 @@ export class Holders {
    * @param mayBeAlive whether a front may have outlived the previous leader.
    */
   start(mayBeAlive: (front: Front) => boolean): void {
-    const { restores } = this.#parts;
+    const { restores, nowMs } = this.#parts;
+    this.#firstGrants = new Set();
+    this.#startedMs = nowMs();
     const dead = [...this.#inheritedFronts].filter((front) => !mayBeAlive(front) && !this.#maybeAwait(front));
     for (const front of dead) this.#tenures.endEarlier(front);
     if (dead.length > 0) restores.add(this.#restoreLost());
@@ -173,8 +178,9 @@ export class Holders {
       const holder = this.#holderOf(key);
       if (holder !== undefined && this.isCurrent(front, hold)) holder.tenure = tenure;
       else {
-        const isTakenBack = holder === undefined || holder.front === fronts.self || holder.epoch < epoch;
-        fronts.askFront(REVOKE, front, { key, epoch, isTakenBack });
+        const isTakenBack = holder === undefined || holder.front === fronts.self;
+        const mayClaimAgain = this.#firstGrants?.has(key) === false && (isTakenBack || holder.epoch < epoch);
+        fronts.askFront(REVOKE, front, { key, epoch, isTakenBack, mayClaimAgain });
       }
     }
     if (holds.length === 0) this.#takeBackUnreported(front);
@@ -192,6 +198,7 @@ export class Holders {
   }
 
   onTick(nowMs: number): void {
+    if (Math.abs(nowMs - this.#startedMs) >= UNLINKED_MS_MAX) this.#firstGrants = null;
     for (const [front, untilMs] of this.#unlinkedUntilMs) {
       // A clock that is set back ends the wait too.
       if (nowMs < untilMs && nowMs > untilMs - 2 * UNLINKED_MS_MAX) continue;
@@ -291,6 +298,7 @@ export class Holders {
       }
       const given = woken === null ? state : encodeWoken(woken);
       const { epoch } = kept ?? this.#hold(key, call.from);
+      this.#firstGrants?.add(key);
       call.answer({ epoch, isKept: kept !== null, state: given });
       this.#next(key);
     });

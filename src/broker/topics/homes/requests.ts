@@ -30,10 +30,14 @@ export interface ReportedHold extends Hold {
   readonly wasStored: boolean;
 }
 
-export interface Revocation extends Hold {
-  /** No later connection has the session. The home has lost its link to the holder, or has a new leader that does not know the grant. */
+export interface RevocationCause {
+  /** No other connection has the session. The home took it back because it lost its link to the holder. */
   readonly isTakenBack: boolean;
+  /** A new leader does not know the grant, and knows of no later one. Nodes of 0.11 do not send it. */
+  readonly mayClaimAgain?: boolean;
 }
+
+export type Revocation = Hold & RevocationCause;
 
 export interface Claim {
   readonly key: string;

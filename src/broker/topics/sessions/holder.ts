@@ -6,7 +6,7 @@ import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { REFUSED, type Sleep } from '../homes/ports.js';
-import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT } from '../homes/requests.js';
+import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT, type RevocationCause } from '../homes/requests.js';
 import { FallingAsleep } from './falling-asleep.js';
 import { HoldReports } from './hold-reports.js';
 import { Holding, type Unsaved } from './holding.js';
@@ -15,7 +15,7 @@ import type { ClaimOutcome, Holder, SessionPlaces } from './ports.js';
 import { Saves } from './saves.js';
 
 export class SessionHolder implements Holder {
-  onFenced: (session: Session, isTakenBack: boolean) => void = () => {};
+  onFenced: (session: Session, cause?: RevocationCause) => void = () => {};
   readonly saves: Saves;
   readonly offline: FallingAsleep;
   readonly reports: HoldReports;
@@ -93,10 +93,10 @@ export class SessionHolder implements Holder {
     if (holding !== undefined) this.#forget(holding);
   }
 
-  fence(hold: Hold, isTakenBack = false): void {
+  fence(hold: Hold, cause?: RevocationCause): void {
     const session = this.find(hold)?.session ?? null;
     this.abandon(hold);
-    if (session !== null) this.onFenced(session, isTakenBack);
+    if (session !== null) this.onFenced(session, cause);
   }
 
   send<Message>(session: Session, target: GroupId, kind: OutboxKind<Message>, message: Message): void {

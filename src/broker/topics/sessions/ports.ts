@@ -3,7 +3,7 @@ import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
 import type { REFUSED, Sleep } from '../homes/ports.js';
-import type { Change, Claim, Hold } from '../homes/requests.js';
+import type { Change, Claim, Hold, RevocationCause } from '../homes/requests.js';
 import type { Holding, Unsaved } from './holding.js';
 
 /** The state of an earlier session that another front held; null if there is none, or if it is here already. */
@@ -47,8 +47,8 @@ export interface SessionPlaces {
 
 /** The sessions that this front holds for their homes. homes/requests.ts shows the conversation. */
 export interface Holder {
-  /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. See `Revocation` for the flag. */
-  onFenced: (session: Session, isTakenBack: boolean) => void;
+  /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. */
+  onFenced: (session: Session, cause?: RevocationCause) => void;
   readonly saves: SessionSaves;
   readonly offline: OfflineSessions;
   /** The offline sessions, by the time of their will or expiry. */
@@ -76,7 +76,7 @@ export interface Holder {
   /** Drops a holding without a word to its home. */
   abandon(hold: Hold): void;
   /** Drops a holding that its home no longer accepts, and the session's copy with it. */
-  fence(hold: Hold, isTakenBack?: boolean): void;
+  fence(hold: Hold, cause?: RevocationCause): void;
   /** Puts a message into the outbox of the session's home exactly once, in the entry that has the session's next change. */
   send<Message>(session: Session, target: GroupId, kind: OutboxKind<Message>, message: Message): void;
   /** What is added to the result goes to the home with the session's next change. Null if this front no longer holds the session. */

@@ -7,7 +7,17 @@ import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { REFUSED } from '../homes/ports.js';
-import { type Claim, KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
+import {
+  type Claim,
+  KEEP_AWAKE,
+  PLACE,
+  RESTORE,
+  REVOKE,
+  type RevocationCause,
+  SURRENDER,
+  type Surrender,
+  type Surrendered,
+} from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
 import { detachSession } from './disconnect.js';
@@ -22,9 +32,9 @@ const LINK_LOST = 'this node lost its link to the node that stores the session; 
 /** Has this front answer the homes of sessions. Called once, before the shard starts. */
 export function serveHomes(context: ShardContext): void {
   const { peers, holder, sessions } = context;
-  holder.onFenced = (session, isTakenBack) => dropFenced(context, session, isTakenBack);
+  holder.onFenced = (session, cause) => dropFenced(context, session, cause);
   peers.serveFront(SURRENDER, (surrender, answer) => onSurrender(context, surrender, answer));
-  peers.serveFront(REVOKE, (revocation) => holder.fence(revocation, revocation.isTakenBack));
+  peers.serveFront(REVOKE, (revocation) => holder.fence(revocation, revocation));
   peers.serveFront(RESTORE, (restore, answer) => answer(restoreSession(context, restore)));
   peers.serveFront(KEEP_AWAKE, (key, answer) => {
     const session = sessions.get(key);
@@ -109,10 +119,9 @@ function giveAway(context: ShardContext, session: Session): Uint8Array {
 }
 
 /** The home has given the session to another front, or has restored it from its rows. */
-function dropFenced(context: ShardContext, session: Session, isTakenBack: boolean): void {
+function dropFenced(context: ShardContext, session: Session, cause?: RevocationCause): void {
   const { connection } = session;
-  const isUnclaimed = isTakenBack && context.peers.isClustered;
-  if (isUnclaimed && connection?.phase === 'claiming') {
+  if (cause?.mayClaimAgain === true && connection?.phase === 'claiming') {
     claimAgain(context, connection, session);
     return;
   }
@@ -121,7 +130,7 @@ function dropFenced(context: ShardContext, session: Session, isTakenBack: boolea
     why: 'the session has a later holder',
   });
   // Many clients do not come back after they were taken over.
-  if (isUnclaimed) connection?.end(CAUSE.unavailable, LINK_LOST);
+  if (cause?.isTakenBack === true && context.peers.isClustered) connection?.end(CAUSE.unavailable, LINK_LOST);
   else connection?.end(CAUSE.takenOver, TAKEN_OVER);
   endSession(context, session);
 }

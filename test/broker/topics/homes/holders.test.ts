@@ -4,7 +4,7 @@ import { finishNow, type Task } from '../../../../src/base/task.js';
 import type { Front, FrontRequests } from '../../../../src/broker/core/peers/ports.js';
 import { Holders } from '../../../../src/broker/topics/homes/holders.js';
 import { REFUSED } from '../../../../src/broker/topics/homes/ports.js';
-import type { Grant, Hold, Surrender, Surrendered } from '../../../../src/broker/topics/homes/requests.js';
+import type { Grant, Hold, Revocation, Surrender, Surrendered } from '../../../../src/broker/topics/homes/requests.js';
 
 const KEY = 'sensor';
 const STATE = Uint8Array.of(1, 2, 3);
@@ -23,6 +23,8 @@ class HomeRig {
   readonly rows = new Map<string, readonly [Front, number, number] | null>();
   readonly surrenders: { front: Front; surrender: Surrender; answer: (outcome: Surrendered | null) => void }[] = [];
   readonly revoked: (readonly [Front, number])[] = [];
+  /** For each revocation, whether its front may claim again. */
+  readonly mayClaimAgain: boolean[] = [];
   readonly restored: Hold[] = [];
   readonly linked: Front[] = [0, 20_000];
   /** Set while a will is on its way. */
@@ -34,10 +36,12 @@ class HomeRig {
   readonly #later: (() => void)[] = [];
 
   constructor() {
-    const askFront = ({ name }: { name: string }, front: Front, request: Surrender, done: (answer: unknown) => void): void => {
+    const askFront = ({ name }: { name: string }, front: Front, request: Surrender & Revocation, done: (answer: unknown) => void): void => {
       if (name === 'surrender-session') this.surrenders.push({ front, surrender: request, answer: done });
-      else if (name === 'revoke-session') this.revoked.push([front, request.epoch]);
-      else {
+      else if (name === 'revoke-session') {
+        this.revoked.push([front, request.epoch]);
+        this.mayClaimAgain.push(request.mayClaimAgain === true);
+      } else {
         this.restored.push({ key: request.key, epoch: request.epoch });
         done(this.areRowsReadable);
       }
@@ -277,4 +281,30 @@ test('holders: a front loses all sessions at once, although they are restored in
     keys,
   );
   assert.ok(rig.isCurrent(successor));
+});
+
+test('holders: a grant that a new leader does not know may be claimed again only if no later one can exist', () => {
+  const UNSTORED_EPOCH = 2_000_000_000; // The former leader's clock was ahead.
+  const mayClaimAgain = (storedEpoch: number, meanwhile: (rig: HomeRig) => void): boolean[] => {
+    const rig = new HomeRig();
+    rig.rows.set(KEY, [2, storedEpoch, 1]);
+    rig.start([[KEY, [2, storedEpoch, 1]]], () => true);
+    meanwhile(rig);
+    rig.holders.onReport(1, [{ key: KEY, epoch: UNSTORED_EPOCH, wasStored: false }]);
+    return rig.mayClaimAgain;
+  };
+  const connect = (rig: HomeRig): Hold => {
+    const later = rig.claim(3);
+    rig.surrenders[0].answer(STATE);
+    assert(later.outcome !== null && later.outcome !== REFUSED);
+    return { key: KEY, epoch: later.outcome.epoch };
+  };
+  const outcomes = {
+    alone: mayClaimAgain(5, () => {}),
+    afterStoredClient: mayClaimAgain(UNSTORED_EPOCH + 1, () => {}),
+    besideClient: mayClaimAgain(5, connect),
+    afterClientLeft: mayClaimAgain(5, (rig) => rig.holders.release(3, connect(rig))),
+    late: mayClaimAgain(5, (rig) => rig.holders.onTick(rig.nowMs + 2000)),
+  };
+  assert.deepEqual(outcomes, { alone: [true], afterStoredClient: [false], besideClient: [false], afterClientLeft: [false], late: [false] });
 });

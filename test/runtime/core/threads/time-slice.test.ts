@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { loadNative } from '../../../../src/native/binding.js';
 import { chooseTimeSlice } from '../../../../src/runtime/core/threads/time-slice.js';
@@ -8,8 +8,17 @@ import { DEADLINE_MS, settingsFor, TRANSPORTS, withNode } from '../../running-no
 
 const OWN = '/proc/thread-self';
 
+/** The text begins with the thread's name. It is empty if the thread has ended, or if the kernel has no such file. */
+function schedulingOf(thread: string): string {
+  try {
+    return readFileSync(`${thread}/sched`, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
 function sliceOf(thread: string): number {
-  return existsSync(`${thread}/sched`) ? Number(/se\.slice\s+:\s+(\d+)/.exec(readFileSync(`${thread}/sched`, 'utf8'))?.[1] ?? 0) : 0;
+  return Number(/se\.slice\s+:\s+(\d+)/.exec(schedulingOf(thread))?.[1] ?? 0);
 }
 
 const native = loadNative();
@@ -27,7 +36,7 @@ test('time slice: a thread gets a short one, and then the default again', { skip
 test('time slice: each shard of an idle node has a short one', { skip, timeout: DEADLINE_MS }, () =>
   withNode(settingsFor(TRANSPORTS[0], 3), async () => {
     const threads = () => readdirSync('/proc/self/task').map((id) => `/proc/self/task/${id}`);
-    const isShortShard = (thread: string) => sliceOf(thread) === 100_000 && readFileSync(`${thread}/comm`, 'utf8').startsWith('shard');
+    const isShortShard = (thread: string) => sliceOf(thread) === 100_000 && schedulingOf(thread).startsWith('shard');
     await eventually('three shards have a short slice', () => threads().filter(isShortShard).length === 3);
   }),
 );
