@@ -21,7 +21,7 @@ export abstract class TopicConnection extends Connection {
   deniedWill: Will | null = null;
   /** The rows of its session were committed before the client was let in. On a full disk they are not. */
   wasSavedAtEntry = false;
-  /** Begins the claim of its session anew. Null unless the client waits to be let in. */
+  /** Starts another attempt to get the session. Null unless the client is waiting for its CONNACK. */
   claimAgain: (() => void) | null = null;
   readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();
   isHeldByJournal = false;
