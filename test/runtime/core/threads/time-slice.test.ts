@@ -33,10 +33,11 @@ test('time slice: a thread gets a short one, and then the default again', { skip
   assert.equal(sliceOf(OWN), usual);
 });
 
-test('time slice: each shard of an idle node has a short one', { skip, timeout: DEADLINE_MS }, () =>
-  withNode(settingsFor(TRANSPORTS[0], 3), async () => {
-    const threads = () => readdirSync('/proc/self/task').map((id) => `/proc/self/task/${id}`);
-    const isShortShard = (thread: string) => sliceOf(thread) === 100_000 && schedulingOf(thread).startsWith('shard');
-    await eventually('three shards have a short slice', () => threads().filter(isShortShard).length === 3);
-  }),
-);
+test('time slice: each shard of an idle node has a short one', { skip, timeout: DEADLINE_MS }, async () => {
+  const threads = () => new Set(readdirSync('/proc/self/task').map((id) => `/proc/self/task/${id}`));
+  const isShortShard = (thread: string) => sliceOf(thread) === 100_000 && schedulingOf(thread).startsWith('shard');
+  const earlier = threads(); // Other tests of this process may have left their shared broker running.
+  await withNode(settingsFor(TRANSPORTS[0], 3), () =>
+    eventually('three shards have a short slice', () => [...threads().difference(earlier)].filter(isShortShard).length === 3),
+  );
+});
