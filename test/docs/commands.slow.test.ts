@@ -104,7 +104,7 @@ async function follow(pages: readonly string[], context: TestContext): Promise<v
       else if (block.words.includes('background')) waiting.push({ block, said: await startAndWait(shell, block) });
       else {
         const { code, text } = await shell.run(block.text);
-        assert.equal(code, 0, `${placeOf(block)}\n${block.text}\n${text}`);
+        assert.equal(code, 0, `${placeOf(block)}\n${block.text}\n${text}\n${shell.logs()}`);
       }
     }
     for (const { block, said } of waiting) await eventually(`${placeOf(block)} says something`, () => said() !== '', 10_000);

@@ -120,6 +120,15 @@ export class Shell {
     return page === null ? null : Number(/^robustmq_subscriptions(?:\{.*\})? (\d+)/m.exec(page)?.[1] ?? 0);
   }
 
+  /** The last lines in the log of each broker, to explain a failed command. */
+  logs(): string {
+    const paths = readdirSync(this.folder).map((name) => join(this.folder, name, 'server.log'));
+    return paths
+      .filter((path) => existsSync(path))
+      .flatMap((path) => [path, ...readFileSync(path, 'utf8').split('\n').slice(-25)])
+      .join('\n');
+  }
+
   /** Ends clients and brokers, and removes the folder. */
   async close(): Promise<void> {
     for (const { child, ended } of this.#running.reverse()) {

@@ -54,6 +54,16 @@ test('ctl cluster join: it waits for the copies of this node, but not for what o
   assert.deepEqual(joinProgress(healthOf(null, { mode: 'waiting', reason: 'a role' })), { isDone: true, text: 'a role' });
 });
 
+test('ctl cluster join: it waits for a lead that is about to move, but not for one that cannot', () => {
+  assert.deepEqual(joinProgress(healthOf(reportOf(2, WHOLE))), {
+    isDone: false,
+    text: 'waiting for another node to take the lead of lane 0',
+  });
+  assert.equal(joinProgress(healthOf(reportOf(1, WHOLE))).isDone, true);
+  for (const state of ['unreachable', 'filling', 'behind'] as const)
+    assert.equal(joinProgress(healthOf(reportOf(2, { ...WHOLE, 1: state }))).isDone, true, state);
+});
+
 test('ctl cluster leave: it says what blocks, and ends when the node is removed or stays', () => {
   const leaving = { nodes: [{ id: 4, name: 'n4', roles: ['journal'], state: 'leaving' }] };
   assert.match(leaveProgress(healthOf(null, leaving), 4, 'n4').text, /waiting for a leader of lane 0/);

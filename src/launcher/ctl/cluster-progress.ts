@@ -79,7 +79,7 @@ async function askPatiently({ node, terminal }: RunCall): Promise<ClusterHealth>
   }
 }
 
-/** A join is complete when the node serves and its own copies are in sync. */
+/** A join is complete when the node serves, its own copies are in sync, and no lane is about to pause for a split or a new leader. */
 export function joinProgress({ membership, placement }: ClusterHealth): Progress {
   const { mode, reason, isForming, nodeId } = membership;
   if (mode !== 'member') return { isDone: !isForming, text: reason };
@@ -93,6 +93,10 @@ export function joinProgress({ membership, placement }: ClusterHealth): Progress
   // A split waits for all copies, so it is not waited for while a node is down.
   if (placement.isSplitDue === true && placement.nodes.every(({ isLinked, copies }) => isLinked || copies === 0))
     return { isDone: false, text: 'splitting the lanes' };
+  const handingOver = placement.lanes.filter(
+    (lane) => lane.copies.every(({ state }) => state === 'in-sync') && !isInPlace(lane, placement.nodes),
+  );
+  if (handingOver.length > 0) return { isDone: false, text: placingText(handingOver) };
   const split = placement.isSplitPostponed === true ? '; the lanes will split when all nodes have room for that' : '';
   return { isDone: true, text: `this node is a member${self.copies === 0 ? '' : ', and its copies are in sync'}${split}` };
 }

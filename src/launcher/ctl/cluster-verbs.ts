@@ -68,8 +68,8 @@ export const CLUSTER: VerbGroup = {
       verb: 'join',
       summary: 'Join the cluster of another node',
       description:
-        'Join the cluster of another node, and wait until the copies on this node are filled. This node gives up its own metadata and messages, ' +
-        `so it must not have streams, users or rules. ${JOIN_WARNING}`,
+        'Join the cluster of another node, and wait until this node has its copies and the leads have moved. It gives up its own metadata and ' +
+        `messages, so it must not have streams, users or rules. ${JOIN_WARNING}`,
       args: ['<address>'],
       options: [
         new Option('--token <token>', 'token of the cluster (metadata.token)').conflicts('tokenFile'),
