@@ -76,7 +76,7 @@ for (const [state, absenceMs, node] of [
   ['sleep', 15_000, SUBSCRIBER],
   ['are in the memory of another node', 100, PUBLISHER],
 ] as const)
-  test(`sessions: those that ${state} let their clients in during a planned move of the leads`, () =>
+  test(`sessions: those that ${state} let their clients in during a planned move of the leads, with their wills`, () =>
     playScene(async (scene) => {
       const names = numbered('meter', 150);
       for (const name of names) {
@@ -88,13 +88,14 @@ for (const [state, absenceMs, node] of [
       await scene.actor.sleep(absenceMs);
       const publisher = await scene.connect(PUBLISHER);
       for (const name of names) assert.equal(await publisher.publish(`commands/${name}`, name), 0);
+      await publisher.subscribe('gone');
 
       const moved = scene.moveLeads();
       const devices = [];
       const answers = [];
       for (const name of names) {
         devices.push(new Device(scene.stageAt(node), name));
-        answers.push(devices[devices.length - 1].resume());
+        answers.push(devices[devices.length - 1].resume('gone'));
         await scene.actor.sleep(0.5);
       }
       await moved;
@@ -104,6 +105,10 @@ for (const [state, absenceMs, node] of [
         devices.map(({ received }) => received),
         names.map((name) => [name]),
       );
+      assert.deepEqual(publisher.received, []);
+      for (const device of devices) device.leaveWithWill();
+      await scene.actor.sleep(2000);
+      assert.deepEqual(publisher.received.toSorted(), names.toSorted());
     }));
 
 test('sessions: clients that replace a stored session with a clean one stay connected during a planned move of the leads', () =>

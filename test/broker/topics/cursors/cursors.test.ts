@@ -19,6 +19,18 @@ test('cursors: a resting group keeps its position and its state until it gets a 
   assert.deepEqual([stateOf(cursors), cursors.restingPositions()], [expected, []]);
 });
 
+test('cursors: the groups that are behind are listed with their positions, and those that rest go on resting', () => {
+  const cursors = new Cursors();
+  for (const group of [1, 2, 3, 4]) cursors.begin(group, 10 * group, group % 2 === 0);
+  cursors.get(1);
+  cursors.get(2);
+  assert.deepEqual(cursors.behind(), [
+    [1, 10],
+    [3, 30],
+  ]);
+  assert.equal(cursors.open.size, 2);
+});
+
 test('cursors: pulls and merges see every group that is not live', () => {
   const cursors = new Cursors();
   for (const group of [1, 2, 3]) cursors.begin(group, 5, true);

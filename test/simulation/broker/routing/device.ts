@@ -33,9 +33,18 @@ export class Device {
   }
 
   /** Connects with a persistent session that may exist already. */
-  async resume(): Promise<{ reasonCode: number; isPresent: boolean }> {
+  async resume(willTopic?: string): Promise<{ reasonCode: number; isPresent: boolean }> {
     const properties = { sessionExpiryInterval: 3600 };
-    const answer = await this.#ask({ cmd: 'connect', protocolVersion: 5, clientId: this.#name, clean: false, keepalive: 0, properties });
+    const will = willTopic === undefined ? {} : { will: { topic: willTopic, payload: Buffer.from(this.#name), qos: 1 as const } };
+    const answer = await this.#ask({
+      cmd: 'connect',
+      protocolVersion: 5,
+      clientId: this.#name,
+      clean: false,
+      keepalive: 0,
+      properties,
+      ...will,
+    });
     assert(answer.cmd === 'connack');
     return { reasonCode: answer.reasonCode ?? 0, isPresent: answer.sessionPresent };
   }
@@ -57,6 +66,10 @@ export class Device {
 
   endSession(afterSeconds = 0): void {
     this.#link.send({ cmd: 'disconnect', reasonCode: 0, properties: { sessionExpiryInterval: afterSeconds } });
+  }
+
+  leaveWithWill(): void {
+    this.#link.send({ cmd: 'disconnect', reasonCode: 4 });
   }
 
   #ask(packet: Packet): Promise<Packet> {
