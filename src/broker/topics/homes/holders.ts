@@ -85,9 +85,9 @@ export class Holders {
   readonly #asked = new Set<Asked>();
   /** The times at which fronts without a link lose their sessions. */
   readonly #unlinkedUntilMs = new Map<Front, number>();
-  /** The keys that this leader has granted while it awaits the reports of the fronts. Null after that time. */
-  #firstGrants: Set<string> | null = null;
-  #startedMs = 0;
+  /** While this leader awaits the reports of the fronts: the stored epoch of each key, or infinity if it has been claimed since. */
+  #latestEpochs: Map<string, number> | null = new Map();
+  #startedMs: number | null = null;
   #epoch = 0;
 
   constructor(parts: HoldersParts) {
@@ -103,6 +103,7 @@ export class Holders {
     const [front, epoch] = holder;
     this.#epoch = Math.max(this.#epoch, epoch);
     this.#inheritedFronts.add(front);
+    this.#latestEpochs?.set(key, epoch);
     this.#holders.set(key, { front, epoch, tenure: INHERITED });
   }
 
@@ -112,7 +113,6 @@ export class Holders {
    */
   start(mayBeAlive: (front: Front) => boolean): void {
     const { restores, nowMs } = this.#parts;
-    this.#firstGrants = new Set();
     this.#startedMs = nowMs();
     const dead = [...this.#inheritedFronts].filter((front) => !mayBeAlive(front) && !this.#maybeAwait(front));
     for (const front of dead) this.#tenures.endEarlier(front);
@@ -144,6 +144,7 @@ export class Holders {
   }
 
   claim(claim: Claim, call: WaitingClaim['call']): void {
+    this.#latestEpochs?.set(claim.key, Number.POSITIVE_INFINITY);
     const waiting = this.#claims.get(claim.key);
     if (waiting !== undefined) {
       waiting.push({ claim, call });
@@ -179,7 +180,7 @@ export class Holders {
       if (holder !== undefined && this.isCurrent(front, hold)) holder.tenure = tenure;
       else {
         const isTakenBack = holder === undefined || holder.front === fronts.self;
-        const mayClaimAgain = this.#firstGrants?.has(key) === false && (isTakenBack || holder.epoch < epoch);
+        const mayClaimAgain = this.#latestEpochs !== null && (this.#latestEpochs.get(key) ?? 0) < epoch;
         fronts.askFront(REVOKE, front, { key, epoch, isTakenBack, mayClaimAgain });
       }
     }
@@ -198,7 +199,7 @@ export class Holders {
   }
 
   onTick(nowMs: number): void {
-    if (Math.abs(nowMs - this.#startedMs) >= UNLINKED_MS_MAX) this.#firstGrants = null;
+    if (Math.abs(nowMs - (this.#startedMs ?? nowMs)) >= UNLINKED_MS_MAX) this.#latestEpochs = null;
     for (const [front, untilMs] of this.#unlinkedUntilMs) {
       // A clock that is set back ends the wait too.
       if (nowMs < untilMs && nowMs > untilMs - 2 * UNLINKED_MS_MAX) continue;
@@ -298,7 +299,6 @@ export class Holders {
       }
       const given = woken === null ? state : encodeWoken(woken);
       const { epoch } = kept ?? this.#hold(key, call.from);
-      this.#firstGrants?.add(key);
       call.answer({ epoch, isKept: kept !== null, state: given });
       this.#next(key);
     });

@@ -285,10 +285,10 @@ test('holders: a front loses all sessions at once, although they are restored in
 
 test('holders: a grant that a new leader does not know may be claimed again only if no later one can exist', () => {
   const UNSTORED_EPOCH = 2_000_000_000; // The former leader's clock was ahead.
-  const mayClaimAgain = (storedEpoch: number, meanwhile: (rig: HomeRig) => void): boolean[] => {
+  const mayClaimAgain = (storedEpoch: number, meanwhile: (rig: HomeRig) => void, storedFront = 2): boolean[] => {
     const rig = new HomeRig();
-    rig.rows.set(KEY, [2, storedEpoch, 1]);
-    rig.start([[KEY, [2, storedEpoch, 1]]], () => true);
+    rig.rows.set(KEY, [storedFront, storedEpoch, 1]);
+    rig.start([[KEY, [storedFront, storedEpoch, 1]]], () => true);
     meanwhile(rig);
     rig.holders.onReport(1, [{ key: KEY, epoch: UNSTORED_EPOCH, wasStored: false }]);
     return rig.mayClaimAgain;
@@ -302,9 +302,19 @@ test('holders: a grant that a new leader does not know may be claimed again only
   const outcomes = {
     alone: mayClaimAgain(5, () => {}),
     afterStoredClient: mayClaimAgain(UNSTORED_EPOCH + 1, () => {}),
+    afterLeadersOwnClient: mayClaimAgain(UNSTORED_EPOCH + 1, () => {}, 0),
+    besideWaitingClient: mayClaimAgain(5, (rig) => rig.claim(3)),
     besideClient: mayClaimAgain(5, connect),
     afterClientLeft: mayClaimAgain(5, (rig) => rig.holders.release(3, connect(rig))),
     late: mayClaimAgain(5, (rig) => rig.holders.onTick(rig.nowMs + 2000)),
   };
-  assert.deepEqual(outcomes, { alone: [true], afterStoredClient: [false], besideClient: [false], afterClientLeft: [false], late: [false] });
+  assert.deepEqual(outcomes, {
+    alone: [true],
+    afterStoredClient: [false],
+    afterLeadersOwnClient: [false],
+    besideWaitingClient: [false],
+    besideClient: [false],
+    afterClientLeft: [false],
+    late: [false],
+  });
 });
