@@ -14,11 +14,12 @@ import { planOf } from '../runtime/cluster/formation/small-plan.js';
 const WHOLE = { 1: 'in-sync', 2: 'in-sync', 3: 'in-sync' } as const;
 
 /** As node 3 sees it. */
-function healthOf(report: LaneReport | null, membership: Partial<Membership> = {}, plan = planOf()): ClusterHealth {
+function healthOf(report: LaneReport | null, membership: Partial<Membership> = {}, plan = planOf(), cutOffNode = 0): ClusterHealth {
   const view: ClusterView = {
     ...{ plan, reportOf: () => report, fronts: () => [], isServing: () => true },
     isAvailable: true,
     hasOpenFronts: true,
+    isPartlyCutOff: (id) => id === cutOffNode,
     awaitsLeader: () => false,
     ...{ askShard: () => {}, askNode: () => {}, serveNodes: () => {} },
     health: { faultOf: () => null, roomOf: () => null },
@@ -60,6 +61,8 @@ test('ctl cluster join: it waits for a lead that is about to move, but not for o
     text: 'waiting for another node to take the lead of lane 0',
   });
   assert.equal(joinProgress(healthOf(reportOf(1, WHOLE))).isDone, true);
+  const cutOff = healthOf(reportOf(2, WHOLE), {}, planOf(), 1);
+  assert.deepEqual([joinProgress(cutOff).isDone, problemsOf(cutOff)], [true, ['n1 lacks a link to another node']]);
   for (const state of ['unreachable', 'filling', 'behind'] as const)
     assert.equal(joinProgress(healthOf(reportOf(2, { ...WHOLE, 1: state }))).isDone, true, state);
 });

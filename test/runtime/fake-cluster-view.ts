@@ -53,6 +53,7 @@ export class FakeClusterViews {
       },
       health: { faultOf: (node) => this.faults.get(node) ?? null, roomOf: () => null },
       isLinked,
+      isPartlyCutOff: () => false,
       isServing,
       isAvailable: true,
       hasOpenFronts: true,

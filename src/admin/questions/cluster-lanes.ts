@@ -12,6 +12,7 @@ const node = openObject({
   zone: z.string().describe('Zone of the node; empty if it has none'),
   isSelf: z.boolean(),
   isLinked: z.boolean().describe('Whether the responding node has an open link to this node'),
+  isPartlyCutOff: z.boolean().optional().describe('True if the node lacks a link that other nodes have, so that they take its leads'),
   isDrained: z.boolean().optional().describe('Whether an operator has asked to move all leads and copies off the node'),
   fault: z.string().nullable().optional().describe('`disk-full`, `disk-slow`, `clock-wrong` or `clock-disputed`; null if it has none'),
   leads: z.int().describe('Number of lanes that the node leads'),

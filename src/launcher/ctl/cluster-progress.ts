@@ -140,9 +140,10 @@ function needsCopying({ state, copies }: LaneRow): boolean {
   return state === 'no-leader' || copies.some((copy) => !copy.isPlanned || (!copy.isVoter && copy.state !== 'in-sync'));
 }
 
-/** The lead of a node that is down or has a fault stays with another node, so it is not waited for. */
+/** The lead of a node that is down, partly cut off or has a fault stays with another node, so it is not waited for. */
 function isInPlace(lane: LaneRow, nodes: ClusterHealth['placement']['nodes']): boolean {
-  const canLead = nodes.some(({ name, isLinked, fault }) => name === lane.preferredLeader && isLinked && !fault);
+  const preferred = nodes.find(({ name }) => name === lane.preferredLeader);
+  const canLead = preferred?.isLinked === true && !preferred.fault && preferred.isPartlyCutOff !== true;
   return !needsCopying(lane) && (lane.leader === lane.preferredLeader || !canLead);
 }
 

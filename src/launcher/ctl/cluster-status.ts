@@ -101,6 +101,7 @@ export function problemsOf({ membership, placement: { nodes, lanes } }: ClusterH
     ...about('no leader', ({ state }) => state === 'no-leader'),
     ...(unreachable.length === 0 ? [] : [`unreachable: ${unreachable.join(', ')}`]),
     ...nodes.flatMap(({ name, fault }) => (fault ? [`${name} has the fault ${fault}`] : [])),
+    ...nodes.flatMap(({ name, isPartlyCutOff }) => (isPartlyCutOff === true ? [`${name} lacks a link to another node`] : [])),
     ...about('too few copies in sync', ({ state }) => state === 'under-replicated'),
     ...nodes.flatMap(({ name }) => [
       ...about(`${name} is behind`, copiesOf(name, 'behind')),

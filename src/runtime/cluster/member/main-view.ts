@@ -15,6 +15,7 @@ import { readReports } from './forms.js';
 import { FRAME, type Frame, packValue, unpackValue } from './frames.js';
 import { LaneOutages } from './lane-outages.js';
 import { NodeHealth } from './node-health.js';
+import { seemsPartlyCutOff } from './partial-cuts.js';
 import type { ClusterView, LaneReport, ShardReply } from './ports.js';
 import { withLayout } from './wider-plan.js';
 
@@ -131,6 +132,10 @@ export class MainView implements ClusterView {
 
   isLinked(node: NodeId): boolean {
     return this.#channel.isLinked(node);
+  }
+
+  isPartlyCutOff(node: NodeId): boolean {
+    return this.plan !== null && this.#directory !== null && seemsPartlyCutOff(node, this.plan, this.#directory);
   }
 
   fronts(): readonly number[] {

@@ -1,4 +1,6 @@
 import type { NodeId } from '../../../raft/messages.js';
+import type { ClusterPlan } from '../formation/ports.js';
+import type { Directory } from './directory.js';
 
 /**
  * Whether a node lacks a link that one of its neighbours has, beside all of its own. Each of its lanes may have a majority then, but they cannot
@@ -17,4 +19,10 @@ export function isPartlyCutOff(
     const its = linksOf(neighbour)?.filter((other) => journalNodes.includes(other)) ?? [];
     return its.length > linked.length && linked.every((other) => its.includes(other));
   });
+}
+
+/** `isPartlyCutOff`, judged by the links that the nodes have announced. */
+export function seemsPartlyCutOff(node: NodeId, { nodes }: ClusterPlan, directory: Directory): boolean {
+  const journalNodes = nodes.flatMap(({ id, roles }) => (roles.includes('journal') ? [id] : []));
+  return isPartlyCutOff(node, journalNodes, (other) => directory.threadsOf(other).at(0)?.[1].linked ?? null);
 }

@@ -48,6 +48,8 @@ export interface ClusterView {
   readonly health: Pick<NodeHealth, 'faultOf' | 'roomOf'>;
   /** Whether the link to a node is open. The link of this node to itself counts too. */
   isLinked(node: NodeId): boolean;
+  /** Whether a node lacks a link that others have, so that it gives up its leads (partial-cuts.ts). */
+  isPartlyCutOff(node: NodeId): boolean;
   /** The fronts of all linked nodes, in rising order. */
   fronts(): readonly number[];
   /** Whether a front, or the leader of a lane, can be reached and serves. */

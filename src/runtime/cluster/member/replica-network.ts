@@ -6,7 +6,7 @@ import type { Channel } from './channel.js';
 import type { Directory } from './directory.js';
 import { FRAME, packValue } from './frames.js';
 import type { NodeHealth } from './node-health.js';
-import { isPartlyCutOff } from './partial-cuts.js';
+import { seemsPartlyCutOff } from './partial-cuts.js';
 
 export interface NetworkParts {
   readonly channel: Channel;
@@ -33,9 +33,6 @@ export function networkOf(lane: number, { channel, directory, health, plan, isSt
     isDamaged: (node) => directory.threadsOf(node).some(([, state]) => state.damaged?.includes(lane)),
     knowsAllClocks: () => health.knowsAllClocks,
     faultOf: (node) => health.faultOf(node),
-    isPartlyCutOff: (node) => {
-      const journalNodes = plan().nodes.flatMap(({ id, roles }) => (roles.includes('journal') ? [id] : []));
-      return isPartlyCutOff(node, journalNodes, (other) => directory.threadsOf(other).at(0)?.[1].linked ?? null);
-    },
+    isPartlyCutOff: (node) => seemsPartlyCutOff(node, plan(), directory),
   };
 }

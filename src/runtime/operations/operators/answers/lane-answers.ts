@@ -23,6 +23,7 @@ export function describeLanes(cluster: ClusterView | null): ClusterLanes {
     zone,
     isSelf: id === plan.self,
     isLinked: cluster.isLinked(id),
+    ...(cluster.isPartlyCutOff(id) ? { isPartlyCutOff: true } : {}),
     isDrained: plan.drained?.includes(id) === true,
     fault: cluster.isLinked(id) ? cluster.health.faultOf(id) : null,
     leads: lanes.filter(({ leader }) => leader === name).length,
