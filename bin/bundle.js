@@ -27,6 +27,7 @@ const ENTRIES = [
   'workers/raft.ts',
   'workers/auth.ts',
   'workers/hash.ts',
+  'workers/merge.ts',
   'workers/certificate.ts',
   'workers/hub.ts',
   'workers/schemas.ts',

@@ -62,6 +62,8 @@ const LEVELS = {
   'amended-sessions': 13,
   /** Relayed records that differ only in their values are listed once. */
   'record-runs': 13,
+  /** Sealed segments and remote objects may have merged batches. */
+  'merged-batches': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

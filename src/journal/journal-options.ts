@@ -6,6 +6,7 @@ import type { RemoteStorage } from '../storage/objects/ports.js';
 import type { SegmentStore } from '../storage/ports.js';
 import type { FindCheckpointTarget } from './checkpoints/ports.js';
 import type { LaneLimits } from './log/lane.js';
+import type { Merger } from './merging/ports.js';
 import type { JournalShape } from './placement.js';
 import type { GroupId, StreamId } from './ports.js';
 import type { TieringLimits } from './tiering/ports.js';
@@ -19,9 +20,11 @@ export interface JournalLimits {
   readonly segmentBytes: number;
   readonly segmentAgeMs: number;
   readonly tiering?: TieringLimits | undefined;
+  /** The bytes per second that a lane reads to merge its sealed segments. Without it, or with 0, no batch is merged. */
+  readonly mergeRate?: number | undefined;
 }
 
-export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushMs' | 'freeSpaceMin' | 'tiering'> {
+export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushMs' | 'freeSpaceMin' | 'tiering' | 'mergeRate'> {
   /** The lanes of this shard. */
   readonly lanes: readonly LaneParts[];
   /** The log groups and lanes of the whole node. */
@@ -31,6 +34,10 @@ export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushM
   readonly remote?: RemoteStorage | undefined;
   /** Without it no checkpoints are written to the remote store. */
   readonly checkpointTarget?: FindCheckpointTarget | undefined;
+  /** Without it no batch is merged. */
+  readonly merger?: Merger | undefined;
+  /** False while a node of the cluster could not read merged batches. */
+  readonly mayMerge?: () => boolean;
   /** Names objects. */
   readonly random?: Random;
   /** Whether a stream was deleted; its id is never reused. By default no stream is. */

@@ -13,7 +13,7 @@ import type { CommitNumber, GroupId } from './ports.js';
 */
 
 /** First byte of every block. Numbers are for ever. */
-export const BLOCK = { records: 1, index: 2, table: 3, value: 4, link: 5 } as const;
+export const BLOCK = { records: 1, index: 2, table: 3, value: 4, link: 5, sequences: 6 } as const;
 export type BlockKind = (typeof BLOCK)[keyof typeof BLOCK];
 
 /** Where a block is: its entry. Blocks of an entry are found again by walking over their heads. */

@@ -65,6 +65,13 @@ export interface TierSettings {
   readonly localBytes: number;
 }
 
+export interface Compression {
+  /** See `CODEC` in batch/layout.ts. */
+  readonly codec: number;
+  /** Null: the codec's own. */
+  readonly level: number | null;
+}
+
 export interface PartitionSettings {
   readonly flush: FlushPolicy;
   readonly retention: RetentionLimits;
@@ -75,6 +82,15 @@ export interface PartitionSettings {
   readonly pace?: CleaningPace | undefined;
   /** Undefined: new records stay on the local disk. Compacted streams and those in memory have none. */
   readonly tier?: TierSettings | undefined;
+  /** How small batches are compressed when they are merged (merging/README.md). Undefined: they stay as they are. */
+  readonly compression?: Compression | undefined;
+}
+
+/** The sequences of the records of one batch. */
+export interface BatchSequences {
+  of(offsetDelta: number): Sequence;
+  /** From the last result of `of` to before this one, the next offsets have the next sequences. It may lie beyond the batch. */
+  readonly runEnd: Sequence;
 }
 
 /** The records that this turn appends to one partition: one record batch of the commit. */
@@ -176,7 +192,7 @@ export interface PartitionLog {
   appendReference(uploaded: UploadedBatch, isWhole: boolean): OpenBatch;
   /**
    * Committed batches from the one that contains `offset` on, whole, until `bytesMax` is passed (the first comes in any case) or `visit`
-   * returns false. The view is valid during the call of `visit`, which also gets the sequence of the batch's base offset.
+   * returns false. The view is valid during the call of `visit`, and so are the sequences.
    * @throws StoreError busy, also after some batches were visited: ask again later. Remote records are being loaded by then.
    * @param places gets the place of each batch that is stored whole on the disk, just before that batch is visited.
    * @param visitInFile gets long batches in place of `visit`, if they can stay in their files.
@@ -184,7 +200,7 @@ export interface PartitionLog {
   read(
     offset: Offset,
     bytesMax: number,
-    visit: (batch: BatchView, baseSequence: Sequence) => boolean,
+    visit: (batch: BatchView, sequences: BatchSequences) => boolean,
     places?: BatchPlace[],
     visitInFile?: FileBatchVisitor,
   ): ReadStatus;

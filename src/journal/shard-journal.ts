@@ -147,10 +147,17 @@ export class ShardJournal implements Journal {
     this.#retention = new Retention(this.#lanes, log, this.#keeper, (key, from, to) =>
       this.onSizeLimit(streamOf(key), partitionOf(key), from, to),
     );
-    this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
+    const { merger, mayMerge = () => true, loop = SYSTEM_LOOP } = options;
+    const merging = merger && { merger, clock, loop, rate: () => (mayMerge() ? (this.#options.mergeRate ?? 0) : 0) };
+    this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, loop, merging);
     this.tiering = new JournalTiering(
       {
-        ...{ journal: this, clock, log, loop: options.loop ?? SYSTEM_LOOP, random: options.random ?? new SystemRandom() },
+        journal: this,
+        clock,
+        log,
+        loop,
+        merging,
+        random: options.random ?? new SystemRandom(),
         lanes: this.#lanes.filter(({ groups }) => groups.some(({ id }) => !isMemoryGroup(id))),
         limits: () => this.#options.tiering ?? TIERING_LIMITS_DEFAULT,
         groupCount: shape.groups,

@@ -53,6 +53,12 @@ export const JOURNAL_SCHEMA = z.strictObject({
   tail_bytes: size(32 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for the latest records'),
   cache_bytes: size(8 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for older records'),
   free_space_min: size(64 * MIB, 0, TIB, 'Free disk space below which publishes are refused'),
+  compression_rate: size(
+    8 * MIB,
+    0,
+    TIB,
+    'Bytes per second that each shard reads to compress closed segments; 0: stored records are not compressed',
+  ),
   scrub_rate: size(4 * MIB, 0, TIB, 'Bytes per second that the node reads to check its stored data for damage; 0: no scrub'),
   scrub_interval: duration(DAY, SECOND, YEARS_100, 'Pause between two passes of the scrub'),
   unsafe_ack_before_flush: z

@@ -37,6 +37,7 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['journal.partitions_max', taken('main', 'shards')],
   ['journal.segment_bytes', taken('shards')],
   ['journal.segment_age', taken('shards')],
+  ['journal.compression_rate', taken('shards')],
   ['journal.scrub_rate', taken('shards')],
   ['journal.scrub_interval', taken('shards')],
   ['journal.interval_flush', taken('shards')],

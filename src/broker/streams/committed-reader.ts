@@ -1,6 +1,6 @@
 import { BatchError } from '../../journal/batch/batch-error.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
-import type { Offset, RecordBatch, Sequence } from '../../journal/ports.js';
+import type { BatchSequences, Offset, RecordBatch } from '../../journal/ports.js';
 import { isBusy, StoreError, unlessBusy } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { Call } from '../core/peers/ports.js';
@@ -30,7 +30,7 @@ export interface Scan {
   /** Limits the page of this partition in `read`. */
   readonly bytesMax?: number;
   /** Gets whole batches, so the first may begin before `from`. @returns whether to go on. */
-  take(batch: RecordBatch, baseSequence: Sequence): boolean;
+  take(batch: RecordBatch, sequences: BatchSequences): boolean;
   /** Called after the last batch, while the bytes of all batches are still valid. */
   finish?(): void;
 }
@@ -126,9 +126,9 @@ export class CommittedReader {
     const end = log.stableEnd;
     const page = { from, next: from, bytes: 0 };
     if (from < scan.from || from >= end || bytesMax <= 0) return page;
-    const visit = (batch: RecordBatch, baseSequence: Sequence): boolean => {
+    const visit = (batch: RecordBatch, sequences: BatchSequences): boolean => {
       if (batch.baseOffset >= end) return false;
-      const goesOn = !isCommitted(log, batch) || scan.take(batch, baseSequence);
+      const goesOn = !isCommitted(log, batch) || scan.take(batch, sequences);
       page.next = batch.lastOffset + 1;
       page.bytes += batch.byteLength;
       return goesOn;

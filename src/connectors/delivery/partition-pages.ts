@@ -61,7 +61,7 @@ export class PartitionPages {
   peek(): boolean {
     while (!this.#isAtRecord) {
       if (this.#decode === null && !this.#openBatch()) return false;
-      if (this.#batch.codec !== CODEC.none) {
+      if (this.#batch.codec !== CODEC.none && !this.#batch.isMerged) {
         this.timeMs = this.#batch.baseTimestamp;
         return true;
       }

@@ -1,7 +1,7 @@
 import { checksum } from '../../storage/checksum.js';
 import { BatchError } from './batch-error.js';
 import { inflateRecords } from './inflate.js';
-import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, LENGTH_EXCLUDES, MAGIC, readI16, readI32, readI64 } from './layout.js';
+import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, LENGTH_EXCLUDES, MAGIC, MERGED_EPOCH, readI16, readI32, readI64 } from './layout.js';
 
 /** Of one batch, when it is inflated. */
 export const INFLATED_BYTES_MAX: number = 64 * 1024 * 1024;
@@ -104,6 +104,16 @@ export class BatchView {
   /** The batch as it is stored: a view. */
   get stored(): Uint8Array {
     return this.#bytes.subarray(this.#from, this.#to);
+  }
+
+  /** The position of the batch in the bytes that `reset` was given. */
+  get batchFrom(): number {
+    return this.#from;
+  }
+
+  /** The journal has made it of smaller batches without a producer id. Its records have at most 64 KiB, unless it has only one. */
+  get isMerged(): boolean {
+    return this.producerEpoch === MERGED_EPOCH && this.producerId < 0;
   }
 
   get codec(): number {

@@ -1,5 +1,6 @@
 import { ShortCopier, wordsOf } from '../../base/short-copier.js';
 import { loadNative } from '../../native/binding.js';
+import type { BatchView } from './batch-view.js';
 import { DeferredChecksums } from './deferred-checksums.js';
 import { AT, BATCH_HEAD_BYTES, LENGTH_EXCLUDES, MAGIC, writeI16, writeI32, writeI64 } from './layout.js';
 import { sealBatch } from './seal.js';
@@ -153,6 +154,15 @@ export class BatchWriter {
     this.count += 1;
     this.#lastOffsetDelta = offsetDelta;
     if (timestampMs > this.#maxTimestamp) this.#maxTimestamp = timestampMs;
+  }
+
+  /** Like `appendAt`, for the record at which another batch stands. */
+  appendCopy(offsetDelta: number, record: BatchView): void {
+    const { recordsBytes: from, timestamp, keyOffset, keyLength, valueOffset, valueLength, headersAt } = record;
+    const key = keyLength < 0 ? null : from;
+    const value = valueLength < 0 ? null : from;
+    const headers = record.headersOffset + record.headersLength - headersAt; // With their count.
+    this.appendAt(offsetDelta, timestamp, key, keyOffset, keyLength, value, valueOffset, valueLength, from, headersAt, headers);
   }
 
   /**

@@ -15,6 +15,8 @@ export class BatchRows {
   records = 0;
   /** Of the batches. */
   bytes = 0;
+  /** By merging. */
+  savedBytes = 0;
 
   constructor(segment: SegmentId) {
     this.segment = segment;
@@ -52,8 +54,8 @@ export class BatchRows {
   summary(): SealedPart {
     let maxTimestamp = 0;
     for (let row = 0; row < this.length; row += 1) maxTimestamp = Math.max(maxTimestamp, this.maxTimestamps.get(row));
-    const { segment, records, bytes } = this;
-    return { segment, first: this.baseOffsets.get(0), end: this.end, records, bytes, maxTimestamp };
+    const { segment, records, bytes, savedBytes } = this;
+    return { segment, first: this.baseOffsets.get(0), end: this.end, records, bytes, savedBytes, maxTimestamp };
   }
 }
 
@@ -64,5 +66,7 @@ export interface SealedPart {
   readonly end: Offset;
   readonly records: number;
   readonly bytes: number;
+  /** The batches were longer by this much before they were merged. */
+  readonly savedBytes: number;
   readonly maxTimestamp: number;
 }

@@ -1,6 +1,8 @@
 import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type SegmentId, type SegmentListing, StoreError } from '../../storage/ports.js';
+import type { EntryWindows } from '../merging/entry-windows.js';
+import { type MergeTools, SegmentMerges } from '../merging/segment-merges.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import { Cleaned } from './cleaned.js';
 import { dirtyEndOf } from './dirty-end.js';
@@ -35,7 +37,8 @@ export type DiskRoom = 'ample' | 'low' | 'reserve';
 
 /**
  * The background work on sealed segments: those with records of compacted partitions are written again without what newer records of their
- * keys replaced, and those of which little is left without the rest. One segment at a time; between portions everybody has a turn.
+ * keys replaced, those of which little is left without the rest, and those with small batches with merged ones. One segment at a time;
+ * between portions everybody has a turn.
  */
 export class Compaction {
   readonly #lanes: readonly Lane[];
@@ -47,6 +50,7 @@ export class Compaction {
   /** The partition that took the last room for keys: the next round begins behind it. */
   readonly #filledBy = new Map<Lane, PartitionKey>();
   readonly #sparse = new Map<Lane, SparseSegments>();
+  readonly #merges = new Map<Lane, SegmentMerges>();
   #nextRoundMs = 0;
   /** A segment that was just closed has changes of tables that no checkpoint has yet. */
   #isWaiting = false;
@@ -59,7 +63,9 @@ export class Compaction {
     log: Logger,
     keysBytesMax: number = KEYS_BYTES_MAX,
     loop: EventLoop = SYSTEM_LOOP,
+    merging?: MergeTools,
   ) {
+    if (merging !== undefined) for (const lane of lanes) this.#merges.set(lane, new SegmentMerges(lane, merging));
     this.#keysBytesMax = keysBytesMax;
     this.#lanes = lanes;
     this.#log = log;
@@ -84,6 +90,7 @@ export class Compaction {
   /** What is under way comes to its end, or is given up between two segments. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    for (const merges of this.#merges.values()) merges.close();
     await this.#round;
   }
 
@@ -93,6 +100,25 @@ export class Compaction {
       if (!lane.pins.allowsRewrite) continue;
       if (room !== 'reserve') await this.#compact(lane);
       await this.#tighten(lane, room);
+      await this.#merge(lane);
+    }
+  }
+
+  /** Merges segments for the time of a round, or at least one. Then the other work has its turn again. */
+  async #merge(lane: Lane): Promise<void> {
+    const merges = this.#merges.get(lane);
+    if (merges === undefined || this.#isClosed) return;
+    const startedMs = this.#nowMs();
+    try {
+      for await (const { id, bytes, windows, pause } of merges.jobs(this.#sparseOf(lane).list(sealedSegmentsOf(lane)))) {
+        if (!hasRoomFor(lane, bytes)) continue;
+        this.#isWaiting = true;
+        const pauseOrStop = (): Promise<void> => pause().then(() => this.#pauseOrStop(lane, FREE_BYTES_MIN));
+        await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()), pauseOrStop, windows);
+        if (Math.abs(this.#nowMs() - startedMs) >= ROUND_MS) return;
+      }
+    } catch (error) {
+      if (!isOver(error)) throw error;
     }
   }
 
@@ -175,7 +201,7 @@ export class Compaction {
   }
 
   async #rewriteBySurvey(lane: Lane, use: SegmentUse, isDiskLow: boolean): Promise<void> {
-    const { store, segments } = lane;
+    const { segments } = lane;
     const { id } = use;
     const sparse = this.#sparseOf(lane);
     if (lane.pins.allowsRewrite && sparse.needsSurvey(use, isDiskLow, this.#nowMs())) {
@@ -185,8 +211,7 @@ export class Compaction {
       sparse.onSurveyed(use, survey, this.#nowMs());
     }
     const bytes = sparse.bytesToRewrite(id, isDiskLow);
-    const factor = store.isReplicated === true ? REPLICATED_ROOM_FACTOR : ROOM_FACTOR;
-    if (bytes === null || store.freeBytes() < bytes * factor + FREE_BYTES_MIN) return;
+    if (bytes === null || !hasRoomFor(lane, bytes)) return;
     await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()), () => this.#pauseOrStop(lane, FREE_BYTES_MIN));
   }
 
@@ -214,21 +239,25 @@ export class Compaction {
   }
 
   /** @returns false if it was not written again. */
-  async #rewrite(lane: Lane, from: SegmentId, latest: LatestKeys, pause: () => Promise<void> = this.#pause): Promise<boolean> {
+  async #rewrite(
+    lane: Lane,
+    from: SegmentId,
+    latest: LatestKeys,
+    pause: () => Promise<void> = this.#pause,
+    windows?: EntryWindows,
+  ): Promise<boolean> {
     if (this.#isClosed || !lane.pins.allowsRewrite || !lane.isSealed(from) || !lane.isCheckpointed(from)) return false;
     const before = bytesOf(lane, from);
     const to = await this.#occupy(lane, from, () => {
       lane.rewriteTarget = lane.takeSegmentId();
-      return rewriteSegment({ ...lane, pause }, from, lane.rewriteTarget, sieveOf(lane, latest));
+      return rewriteSegment({ ...lane, pause, windows }, from, lane.rewriteTarget, sieveOf(lane, latest));
     });
     if (to === null) return false;
     lane.segmentsRewritten += 1;
-    this.#log.info('journal.segment-rewritten', 'a segment of the journal was written again without what nobody wants any more', {
-      segment: from,
-      as: to,
-      before,
-      after: bytesOf(lane, to),
-    });
+    const facts = { segment: from, as: to, before, after: bytesOf(lane, to) };
+    if (windows !== undefined) this.#log.info('journal.segment-compressed', 'a closed segment of the journal was compressed', facts);
+    else
+      this.#log.info('journal.segment-rewritten', 'a segment of the journal was written again without what nobody wants any more', facts);
     return true;
   }
 }
@@ -241,6 +270,10 @@ function sieveOf({ groups }: Lane, latest: LatestKeys): Sieve {
     countDiscarded: (key, from, to) => partitionOf.get(key)?.countDiscarded(from, to) ?? 0,
     latest,
   };
+}
+
+function hasRoomFor({ store }: Lane, bytes: number): boolean {
+  return store.freeBytes() >= bytes * (store.isReplicated === true ? REPLICATED_ROOM_FACTOR : ROOM_FACTOR) + FREE_BYTES_MIN;
 }
 
 function sealedSegmentsOf({ store }: Lane): SegmentListing[] {

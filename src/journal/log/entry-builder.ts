@@ -1,5 +1,5 @@
 import type { BlockKind, BlockSink, EntryPlace } from '../keeper.js';
-import { BLOCK_HEAD_BYTES, ENTRY_HEAD_BYTES, sealEntry, writeU32 } from './entry.js';
+import { BLOCK_HEAD_BYTES, ENTRY_HEAD_BYTES, ENTRY_KIND, sealEntry, writeU32 } from './entry.js';
 
 /** An entry of a broker with little to do is one message. */
 const BYTES_FIRST = 512;
@@ -86,7 +86,7 @@ export class EntryBuilder implements BlockSink {
 
   /** @returns the entry, in memory that is longer by what was taken too much: `subarray` of it. */
   finish(term: number, firstSequence: number, span: number): Uint8Array {
-    sealEntry(this.bytes, this.length, { place: this.place, term, firstSequence, span, isRewritten: false });
+    sealEntry(this.bytes, this.length, { place: this.place, term, firstSequence, span, kind: ENTRY_KIND.committed });
     const entry = this.bytes.subarray(0, this.length);
     if (this.length <= SHORT_BYTES_MAX) return this.#share(entry);
     this.bytes = NOTHING;

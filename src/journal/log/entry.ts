@@ -7,7 +7,7 @@ import type { EntryPlace } from '../keeper.js';
     0   magic u32 'RMQE'
     4   crc u32             CRC-32C of everything behind it
     8   version u8          2
-    9   kind u8             0: as it was committed; 1: written again, with what was left of it
+    9   kind u8             see ENTRY_KIND
     10  group u16
     12  index u48           of the entry in its group
     18  term u48            of the leader that wrote it (Raft). Version 1 has another number here, and counts as term 0
@@ -21,13 +21,17 @@ import type { EntryPlace } from '../keeper.js';
     0   stream u32
     4   partition u32
     8   first sequence u48
-    14  a record batch of Kafka, version 2: the record with offset delta d has sequence `first + d`
+    14  a record batch of Kafka, version 2: the record with offset delta d has sequence `first + d`,
+        unless a sequences block follows (../merging/merged-blocks.ts)
 */
 export const ENTRY_MAGIC = 0x524d_5145;
 export const ENTRY_VERSION = 2;
 export const ENTRY_HEAD_BYTES = 38;
 export const BLOCK_HEAD_BYTES = 5;
 export const RECORDS_HEAD_BYTES = 14;
+
+/** rewritten: what was left of an entry. merged: what was left of several, with merged batches. It has the index of the last. */
+export const ENTRY_KIND = { committed: 0, rewritten: 1, merged: 2 } as const;
 
 const VERSION_WITHOUT_TERM = 1;
 const CRC_AT = 4;
@@ -39,14 +43,14 @@ export interface EntryHead {
   readonly term: number;
   readonly firstSequence: number;
   readonly span: number;
-  readonly isRewritten: boolean;
+  readonly kind: (typeof ENTRY_KIND)[keyof typeof ENTRY_KIND];
 }
 
 /** Fills the head of an entry whose blocks are in place, with its checksum. */
 export function sealEntry(bytes: Uint8Array, length: number, head: EntryHead): void {
   writeU32(bytes, 0, ENTRY_MAGIC);
   bytes[8] = ENTRY_VERSION;
-  bytes[9] = head.isRewritten ? 1 : 0;
+  bytes[9] = head.kind;
   bytes[10] = head.place.group >>> 8;
   bytes[11] = head.place.group & 0xff;
   writeU48(bytes, 12, head.place.index);
@@ -83,7 +87,11 @@ export function storedChecksumOf(bytes: Uint8Array): number {
 }
 
 export function isRewritten(bytes: Uint8Array): boolean {
-  return bytes[9] === 1;
+  return bytes[9] !== ENTRY_KIND.committed;
+}
+
+export function hasMergedBatches(bytes: Uint8Array): boolean {
+  return bytes[9] === ENTRY_KIND.merged;
 }
 
 export function termOf(bytes: Uint8Array): number {

@@ -3,10 +3,10 @@ import { AT, readI32 } from '../batch/layout.js';
 import type { PartitionKey } from '../ports.js';
 
 /** Beside the one that is read now. */
-const BATCHES_MAX = 32;
+const BATCHES_MAX = 256;
 const BYTES_MAX = 16 * 2 ** 20;
 
-/** Compressed batches that were read last, inflated and at the record where their reader stopped: sessions take a few records at a time. */
+/** Compressed or merged batches that were read last, inflated and at the record where their reader stopped: sessions take a few records at a time. */
 export class InflatedBatches {
   /** The one that was used last is the last. */
   readonly #views = new Map<string, BatchView>();
@@ -17,8 +17,8 @@ export class InflatedBatches {
     const key = `${partition}.${baseOffset}.${readI32(stored, AT.crc)}`; // Compaction may write it again.
     let view = this.#views.get(key);
     this.#views.delete(key);
-    this.#shrink();
     if (view === undefined) {
+      this.#shrink();
       view = new BatchView();
       view.reset(new Uint8Array(stored), 0, stored.length);
     }

@@ -121,12 +121,8 @@ export class KeptRecords implements KeptUse {
 }
 
 function writeRecord(batch: RecordBatch): void {
-  const { recordsBytes: bytes, timestamp, keyOffset, keyLength, valueOffset, valueLength, headersAt } = batch;
-  const key = keyLength < 0 ? null : bytes;
-  const value = valueLength < 0 ? null : bytes;
-  const headersBytes = batch.headersOffset + batch.headersLength - headersAt;
-  writer.begin(batch.offset, timestamp);
-  writer.append(timestamp, key, keyOffset, keyLength, value, valueOffset, valueLength, bytes, headersAt, headersBytes);
+  writer.begin(batch.offset, batch.timestamp);
+  writer.appendCopy(0, batch);
   writer.finish();
 }
 

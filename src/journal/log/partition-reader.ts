@@ -4,12 +4,14 @@ import { BatchView } from '../batch/batch-view.js';
 import { eachRecord } from '../batch/each-record.js';
 import { isReference, rangeOf } from '../direct/reference.js';
 import type { EntryPlace } from '../keeper.js';
+import { readSequences } from '../merging/merged-blocks.js';
 import { isMemoryGroup } from '../placement.js';
 import type { FileBatchVisitor, Offset, ReadStatus } from '../ports.js';
 import type { BatchVisitor } from '../remote/remote-reader.js';
 import { storedChecksumOf } from './entry.js';
 import { FileBatchFinder } from './file-batches.js';
 import type { Partition } from './partition.js';
+import { SequenceRuns } from './sequence-runs.js';
 import { linkAfter, resolveLink } from './value-links.js';
 
 /* Reads a partition by offset or by time. Records below its local start come from the remote store, and the others from its entries. */
@@ -20,6 +22,7 @@ const PREFETCH_ENTRIES_MAX = 256;
 const AHEAD_REFERENCES = 32;
 const AHEAD_BYTES = 4 * 2 ** 20;
 const view = new BatchView();
+const runs = new SequenceRuns();
 
 export interface TimedOffset {
   readonly offset: Offset;
@@ -37,9 +40,9 @@ export function readPartition(
 ): ReadStatus {
   if (offset < partition.logStart || offset > partition.highWatermark) return 'out-of-range';
   let rest = bytesMax;
-  const take: BatchVisitor = (batch, baseSequence) => {
+  const take: BatchVisitor = (batch, sequences) => {
     rest -= batch.byteLength;
-    return visit(batch, baseSequence) && rest > 0;
+    return visit(batch, sequences) && rest > 0;
   };
   if (!readRemote(partition, offset, partition.localStart, bytesMax, take)) return 'ok';
   const { group, key } = partition;
@@ -47,6 +50,8 @@ export function readPartition(
   let [entryBefore, to] = [0, 0];
   const files = visitInFile === undefined ? null : new FileBatchFinder(partition, offset);
   const isWhole = eachRow(partition, Math.max(offset, partition.localStart), (segment, baseOffset, end, entry) => {
+    // A merged batch may begin with records that the remote store has just supplied. Only the first batch of a read may repeat any.
+    if (baseOffset < partition.localStart && rest < bytesMax) return false;
     const inFile = files === null || entry === entryBefore ? null : files.find(segment, entry, baseOffset, end);
     if (inFile !== null) {
       rest -= inFile.byteLength;
@@ -60,7 +65,7 @@ export function readPartition(
     }
     entryBefore = entry;
     to = at + group.foundLength;
-    const sequence = group.foundSequence;
+    readSequences(bytes, to, group.foundSequence, runs);
     if (places !== undefined && !isMemoryGroup(group.id) && !isReference(bytes, at))
       places.push({ segment, group: group.id, index: entry, checksum: storedChecksumOf(bytes), at, length: to - at });
     show(partition, bytes, at, to);
@@ -69,7 +74,7 @@ export function readPartition(
       status = 'corrupt';
       return false;
     }
-    return take(view, sequence);
+    return take(view, runs);
   });
   return isWhole ? status : 'corrupt';
 }
@@ -155,9 +160,9 @@ export function findByTime(partition: Partition, timestampMs: number): TimedOffs
 function readRemote({ remote, group }: Partition, offset: Offset, end: Offset, aheadBytes: number, visit: BatchVisitor): boolean {
   if (remote === null || offset >= end) return true;
   let goesOn = true;
-  const take: BatchVisitor = (batch, baseSequence) => {
+  const take: BatchVisitor = (batch, sequences) => {
     const isLast = batch.lastOffset + 1 >= end;
-    if (batch.baseOffset < end) goesOn = visit(batch, baseSequence);
+    if (batch.baseOffset < end) goesOn = visit(batch, sequences);
     return goesOn && !isLast;
   };
   const { parts } = remote;

@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.js';
 import type { BatchPlace } from '../../wire/batch-places.js';
-import type { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
 import { AT, readI32, readI64, setBaseOffset } from '../batch/layout.js';
 import { normalizeHead } from '../batch/seal.js';
@@ -8,8 +7,9 @@ import { SettledPages } from '../cursor/settled-pages.js';
 import type { UploadedBatch } from '../direct/ports.js';
 import { encodeReference } from '../direct/reference.js';
 import { addSpan, bytesFrom, SPANS_TABLE, type Span, spansOf } from '../direct/spans.js';
-import type { FileBatchVisitor, Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus, Sequence } from '../ports.js';
+import type { FileBatchVisitor, Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus } from '../ports.js';
 import type { RemoteLog } from '../remote/remote-log.js';
+import type { BatchVisitor } from '../remote/remote-reader.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
 import type { Group } from './group.js';
 import { findByTime, prefetchPartition, readPartition, type TimedOffset } from './partition-reader.js';
@@ -92,6 +92,11 @@ export class Partition implements PartitionLog {
 
   get bytes(): number {
     return this.remote === null ? this.localBytes + this.#referredBytes : this.remote.bytes + this.lagBytes;
+  }
+
+  /** The local batches were longer by this much before they were merged. */
+  get savedBytes(): number {
+    return this.sealed.reduce((sum, part) => sum + part.savedBytes, 0);
   }
 
   get records(): number {
@@ -188,13 +193,7 @@ export class Partition implements PartitionLog {
     return this.#appendComplete(writer, recordCount);
   }
 
-  read(
-    offset: Offset,
-    bytesMax: number,
-    visit: (batch: BatchView, baseSequence: Sequence) => boolean,
-    places?: BatchPlace[],
-    visitInFile?: FileBatchVisitor,
-  ): ReadStatus {
+  read(offset: Offset, bytesMax: number, visit: BatchVisitor, places?: BatchPlace[], visitInFile?: FileBatchVisitor): ReadStatus {
     return readPartition(this, offset, bytesMax, visit, places, visitInFile);
   }
 

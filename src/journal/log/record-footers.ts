@@ -19,10 +19,11 @@ import type { RowVisitor } from './partition.js';
       row   => base - end before | end - base | entry - entry before | newest timestamp, zigzag from the one before
     page 2  | first sequence u48                       entries           row*
       row   => first - end before | end - first | entry - entry before
+    page 3  | chunk u32                                merged parts      (stream | partition | saved bytes)*
 
   `next`: the base offset of the row that follows in the next page if it is of the partition that this page ends with, plus 1; else 0.
 */
-const PAGE = { parts: 0, batches: 1, entries: 2 } as const;
+const PAGE = { parts: 0, batches: 1, entries: 2, savings: 3 } as const;
 const PAGE_AT = 3;
 const PREFIX_BYTES: number = PAGE_AT + 1;
 const PARTS_PER_CHUNK = 1000;
@@ -85,7 +86,8 @@ const page = new Page();
 /** @param parts in order of their keys. */
 export function partFooters(group: GroupId, parts: readonly (readonly [PartitionKey, SealedPart])[], rows: FooterRow[]): void {
   for (let from = 0, chunk = 0; from < parts.length; from += PARTS_PER_CHUNK, chunk += 1) {
-    for (const [key, part] of parts.slice(from, from + PARTS_PER_CHUNK)) {
+    const some = parts.slice(from, from + PARTS_PER_CHUNK);
+    for (const [key, part] of some) {
       page.reserve(PART_BYTES_MAX);
       page.put(streamOf(key));
       page.put(partitionOf(key));
@@ -95,14 +97,32 @@ export function partFooters(group: GroupId, parts: readonly (readonly [Partition
       page.put(part.bytes);
       page.put(Math.max(0, part.maxTimestamp));
     }
-    const key = prefixOf(group, PAGE.parts, PREFIX_BYTES + 4);
-    writeU32(key, PREFIX_BYTES, chunk);
-    rows.push([key, page.take()]);
+    rows.push([chunkKey(group, PAGE.parts, chunk), page.take()]);
+    for (const [key, { savedBytes }] of some) {
+      if (savedBytes === 0) continue;
+      page.reserve(PART_BYTES_MAX);
+      page.put(streamOf(key));
+      page.put(partitionOf(key));
+      page.put(savedBytes);
+    }
+    if (page.length > 0) rows.push([chunkKey(group, PAGE.savings, chunk), page.take()]);
   }
+}
+
+function chunkKey(group: GroupId, page: number, chunk: number): Uint8Array {
+  const key = prefixOf(group, page, PREFIX_BYTES + 4);
+  writeU32(key, PREFIX_BYTES, chunk);
+  return key;
 }
 
 /** @throws StoreError, WireViolation. */
 export function readParts(footers: Footers, group: GroupId, visit: (key: PartitionKey, part: Omit<SealedPart, 'segment'>) => void): void {
+  const savings = new Map<PartitionKey, number>();
+  footers.scanFooters(prefixOf(group, PAGE.savings, PREFIX_BYTES), (_key, value) => {
+    reader.reset(value, 0, value.length, 0);
+    while (!reader.isAtEnd) savings.set(partitionKeyOf(reader.readInteger(), reader.readInteger()), reader.readInteger());
+    return true;
+  });
   footers.scanFooters(partsPrefix(group), (_key, value) => {
     reader.reset(value, 0, value.length, 0);
     while (!reader.isAtEnd) {
@@ -112,7 +132,7 @@ export function readParts(footers: Footers, group: GroupId, visit: (key: Partiti
       const end = first + reader.readInteger();
       const records = reader.readInteger();
       const bytes = reader.readInteger();
-      visit(key, { first, end, records, bytes, maxTimestamp: reader.readInteger() });
+      visit(key, { first, end, records, bytes, savedBytes: savings.get(key) ?? 0, maxTimestamp: reader.readInteger() });
     }
     return true;
   });

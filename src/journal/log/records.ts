@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import { BLOCK, type BlockKeeper, type BlockSink, type EntryPlace, type FooterRow } from '../keeper.js';
+import { hasSequencesAfter } from '../merging/merged-blocks.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../partition-key.js';
 import type { CommitNumber, GroupId, PartitionKey, Sequence } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
@@ -337,8 +338,10 @@ export class BlockFinder {
     );
   }
 
+  /** It skips merged batches: see `MergedEntry`. */
   findSequence(bytes: Uint8Array, from: number, sequence: Sequence): boolean {
-    return this.#find(bytes, from, () => this.firstSequence <= sequence && sequence <= this.firstSequence + readU32(bytes, this.at + 23));
+    const isIt = (): boolean => this.firstSequence <= sequence && sequence <= this.firstSequence + readU32(bytes, this.at + 23);
+    return this.#find(bytes, from, () => isIt() && !hasSequencesAfter(bytes, this.to));
   }
 
   #find(bytes: Uint8Array, from: number, isIt: () => boolean): boolean {

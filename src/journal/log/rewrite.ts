@@ -1,12 +1,14 @@
 import type { SegmentEntry, SegmentId, SegmentStore, StoreDone, StoreError, TableChange, WritableSegment } from '../../storage/ports.js';
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
+import type { EntryWindows } from '../merging/entry-windows.js';
+import { RecordBlocks } from '../merging/merged-blocks.js';
 import type { GroupId, PartitionKey } from '../ports.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
-import { checkEntry, firstSequenceOf, isRewritten, spanOf } from './entry.js';
+import { checkEntry, ENTRY_HEAD_BYTES, firstSequenceOf, isRewritten, spanOf } from './entry.js';
 import { EntryRows } from './entry-rows.js';
 import type { Group } from './group.js';
 import { batchFooters, entryFooters, partFooters } from './record-footers.js';
-import { type KeptBatch, rewriteEntry, type Sieve, type ValueSieve } from './rewritten-entry.js';
+import { rewriteEntry, type Sieve, type ValueSieve } from './rewritten-entry.js';
 import { PortionReader, surveySegment } from './segment-survey.js';
 import type { Segments } from './segments.js';
 import { hasValues } from './value-links.js';
@@ -22,6 +24,8 @@ const NOTE_KEY: Uint8Array = Buffer.from('rewrite');
 const NOTE_BYTES = 16;
 /** The greatest number of a segment that was removed while it was the last, as a 64-bit float. Only a lane with copies has the row. */
 const LAST_SEGMENT_KEY: Uint8Array = Buffer.from('last-segment');
+/** Every segment is merged, so its portions are short enough not to show in the latency of messages. */
+const MERGE_PORTION_SHARE = 1 / 4;
 
 export interface RewriteTools {
   readonly store: SegmentStore;
@@ -29,6 +33,8 @@ export interface RewriteTools {
   readonly groups: readonly Group[];
   /** Awaited between portions: others have their turns. */
   readonly pause: () => Promise<void>;
+  /** Merges the batches on their way. Without it they stay as they are. */
+  readonly windows?: EntryWindows | undefined;
 }
 
 export interface RewriteNote {
@@ -113,7 +119,8 @@ async function copyEntries(
   byId: ReadonlyMap<GroupId, Kept>,
   sieve: Sieve,
 ): Promise<boolean> {
-  const reader = new PortionReader(tools.segments, from);
+  const { windows } = tools;
+  const reader = new PortionReader(tools.segments, from, windows === undefined ? 1 : MERGE_PORTION_SHARE);
   const linked = new Set<string>();
   const values: ValueSieve = { onLink: (name) => linked.add(name), keeps: (name) => linked.has(name) };
   let knowsLinks = false;
@@ -124,17 +131,20 @@ async function copyEntries(
       const isLinkable = hasValues(entry);
       needsLinks = isLinkable && !knowsLinks;
       if (needsLinks) return false;
-      const kept = byId.get(group);
       // A split or the conversion to format 9 has put the other groups elsewhere. Only their shared values can be needed here.
-      if (kept === undefined && !isLinkable) return true;
-      const bytes =
-        kept === undefined ? rewriteEntry(entry, group, index, sieve, values, () => {}) : keepEntry(kept, index, entry, sieve, values);
+      if (!byId.has(group) && !isLinkable) return true;
+      const bytes = rewriteEntry(entry, group, index, sieve, values);
       if (bytes !== null) portion.push({ group, index, bytes });
       return true;
     });
     if (status === 'damaged') return false;
-    if (portion.length > 0 && !(await written((done) => target.append(portion, done)))) return false;
-    if (status === 'end') return true;
+    const entries = windows === undefined ? portion : await windows.pass(portion, status === 'end');
+    for (const entry of entries) {
+      const kept = byId.get(entry.group);
+      if (kept !== undefined) noteEntry(kept, entry);
+    }
+    if (entries.length > 0 && !(await written((done) => target.append(entries, done)))) return false;
+    if (status === 'end') return windows === undefined || byId.values().every((kept) => hasAllRecords(kept, from));
     if (needsLinks) {
       // Later entries may link to the value. The sieve never takes a record back, so the survey finds every link that will be copied.
       const survey = await surveySegment(tools, from, sieve);
@@ -146,24 +156,36 @@ async function copyEntries(
   }
 }
 
-function keepEntry(kept: Kept, index: number, bytes: Uint8Array, sieve: Sieve, values: ValueSieve): Uint8Array | null {
-  const { group, entries, parts } = kept;
+/** Adds the rows of an entry of the new segment. */
+function noteEntry({ group, entries, parts }: Kept, { index, bytes }: SegmentEntry): void {
   let hasRecords = false;
-  const fresh = rewriteEntry(bytes, group.id, index, sieve, values, (batch: KeptBatch) => {
-    hasRecords = true;
-    let rows = parts.get(batch.key);
-    if (rows === undefined) {
-      rows = new BatchRows(0);
-      parts.set(batch.key, rows);
-    }
+  for (const block = new RecordBlocks(bytes, ENTRY_HEAD_BYTES); block.next();) {
+    const { key, batch } = block;
+    const end = batch.lastOffset + 1;
+    const rows = parts.getOrInsertComputed(key, () => new BatchRows(0));
     // One without a time does not become new by this.
-    const before = batch.maxTimestamp < 0 ? group.find(batch.key)?.sealed.find(({ end }) => end >= batch.end) : undefined;
-    rows.add(batch.baseOffset, batch.end, index, group.rowTimeOf(before?.maxTimestamp ?? batch.maxTimestamp), batch.records, batch.bytes);
-  });
-  if (!hasRecords) return fresh;
-  const first = firstSequenceOf(bytes);
-  entries.add(index, first, first + spanOf(bytes));
-  return fresh;
+    const before = batch.maxTimestamp < 0 ? group.find(key)?.sealed.find((part) => part.end >= end) : undefined;
+    rows.add(
+      batch.baseOffset,
+      end,
+      index,
+      group.rowTimeOf(before?.maxTimestamp ?? batch.maxTimestamp),
+      batch.recordCount,
+      batch.byteLength,
+    );
+    rows.savedBytes += block.savedBytes;
+    hasRecords = true;
+  }
+  if (hasRecords) entries.add(index, firstSequenceOf(bytes), firstSequenceOf(bytes) + spanOf(bytes));
+}
+
+/** A merge removes no record that is still needed. If one is missing, the old segment stays as evidence of the damage. */
+function hasAllRecords({ group, parts }: Kept, from: SegmentId): boolean {
+  for (const { key, sealed, keptFrom, discarded } of group.partitions()) {
+    const old = sealed.find(({ segment }) => segment === from);
+    if (old !== undefined && discarded === null && old.first >= keptFrom && parts.get(key)?.records !== old.records) return false;
+  }
+  return true;
 }
 
 function footersOf(segments: Segments, from: SegmentId, to: SegmentId, byId: ReadonlyMap<GroupId, Kept>): FooterRow[] | null {

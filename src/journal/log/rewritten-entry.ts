@@ -9,8 +9,10 @@ import type { Offset, PartitionKey } from '../ports.js';
 import {
   BLOCK_HEAD_BYTES,
   ENTRY_HEAD_BYTES,
+  ENTRY_KIND,
   firstSequenceOf,
   forEachBlock,
+  hasMergedBatches,
   RECORDS_HEAD_BYTES,
   readU32,
   sealEntry,
@@ -20,16 +22,6 @@ import {
 } from './entry.js';
 import type { LatestKeys } from './latest-keys.js';
 import { nameOfValue, readLink } from './value-links.js';
-
-/** A batch of an entry that was written again. */
-export interface KeptBatch {
-  readonly key: PartitionKey;
-  readonly baseOffset: Offset;
-  readonly end: Offset;
-  readonly maxTimestamp: number;
-  readonly records: number;
-  readonly bytes: number;
-}
 
 /** What decides over the batches of an entry. */
 export interface Sieve {
@@ -57,15 +49,8 @@ const writer = new BatchWriter();
   the segment, blocks of tables in their checkpoints.
 */
 
-/** @returns the entry; null if nothing of it is left. @param keep is told of each batch that stays. */
-export function rewriteEntry(
-  bytes: Uint8Array,
-  group: number,
-  index: number,
-  sieve: Sieve,
-  values: ValueSieve,
-  keep: (batch: KeptBatch) => void,
-): Uint8Array | null {
+/** @returns the entry; null if nothing of it is left. */
+export function rewriteEntry(bytes: Uint8Array, group: number, index: number, sieve: Sieve, values: ValueSieve): Uint8Array | null {
   let fresh = new Uint8Array(bytes.length);
   let length = ENTRY_HEAD_BYTES;
   let keptBatchEnd = 0;
@@ -81,13 +66,13 @@ export function rewriteEntry(
       values.onLink(nameOfValue(readLink(bytes, from)));
       copyBlock(from, to);
     }
+    if (kind === BLOCK.sequences && from - BLOCK_HEAD_BYTES === keptBatchEnd) copyBlock(from, to);
     if (kind !== BLOCK.records) return;
     const key = partitionKeyOf(readU32(bytes, from), readU32(bytes, from + 4));
     const batchFrom = from + RECORDS_HEAD_BYTES;
     view.reset(bytes, batchFrom, to);
     const end = view.lastOffset + 1;
     if (end <= sieve.keptFrom(key)) return;
-    const { baseOffset, maxTimestamp } = view;
     const batch = siftBatch(key, end, sieve) ?? bytes.subarray(batchFrom, to);
     if (batch.length === 0) return;
     const lengthAfter = length + BLOCK_HEAD_BYTES + RECORDS_HEAD_BYTES + batch.length;
@@ -98,12 +83,10 @@ export function rewriteEntry(
     fresh.set(batch, length + BLOCK_HEAD_BYTES + RECORDS_HEAD_BYTES);
     length = lengthAfter;
     keptBatchEnd = to;
-    view.reset(batch, 0, batch.length);
-    keep({ key, baseOffset, end, maxTimestamp, records: view.recordCount, bytes: batch.length });
   });
   if (length === ENTRY_HEAD_BYTES) return null;
   const head = { place: { segment: 0, group, index }, term: termOf(bytes), firstSequence: firstSequenceOf(bytes), span: spanOf(bytes) };
-  sealEntry(fresh, length, { ...head, isRewritten: true });
+  sealEntry(fresh, length, { ...head, kind: hasMergedBatches(bytes) ? ENTRY_KIND.merged : ENTRY_KIND.rewritten });
   return fresh.subarray(0, length);
 }
 
@@ -132,12 +115,7 @@ function siftBatch(key: PartitionKey, end: Offset, { latest, stableEndOf, countD
     if (discarded > 0 && countDiscarded(key, view.offset, view.offset + 1) > 0) continue;
     const isLastLeft = writer.count === 0 && view.index === recordCount - 1 && end >= stableEndOf(key);
     if (!isLastLeft && !latest.wants(key, view)) continue;
-    const { recordsBytes: from, offsetDelta, timestamp, keyOffset, keyLength, valueOffset, valueLength } = view;
-    const recordKey = keyLength < 0 ? null : from;
-    const value = valueLength < 0 ? null : from;
-    const { headersAt, headersOffset, headersLength } = view;
-    const headers = headersOffset + headersLength - headersAt; // With their count.
-    writer.appendAt(offsetDelta, timestamp, recordKey, keyOffset, keyLength, value, valueOffset, valueLength, from, headersAt, headers);
+    writer.appendCopy(view.offsetDelta, view);
   }
   if (writer.count === recordCount) return null;
   if (writer.count === 0) return NOTHING;

@@ -30,8 +30,11 @@ export class PortionReader {
   readonly #id: SegmentId;
   #group: GroupId = 0;
   #index = 0;
+  readonly #share: number;
 
-  constructor(segments: Segments, id: SegmentId) {
+  /** @param share makes the portions smaller. */
+  constructor(segments: Segments, id: SegmentId, share = 1) {
+    this.#share = share;
     this.#segments = segments;
     this.#id = id;
   }
@@ -48,7 +51,7 @@ export class PortionReader {
       if (!isIntact || !take(group, index, entry)) return false;
       this.#group = group;
       this.#index = index + 1;
-      return seen < PORTION_ENTRIES && bytes < PORTION_BYTES;
+      return seen < PORTION_ENTRIES * this.#share && bytes < PORTION_BYTES * this.#share;
     };
     const scan = (): boolean => {
       this.#segments.reader(this.#id).scan(visit, this.#group, this.#index);
@@ -69,7 +72,7 @@ export async function surveySegment({ segments, pause }: SurveyTools, id: Segmen
   let keptBytes = 0;
   const take = (group: GroupId, index: number, entry: Uint8Array): boolean => {
     bytes += entry.length;
-    keptBytes += rewriteEntry(entry, group, index, sieve, values, () => {})?.length ?? 0;
+    keptBytes += rewriteEntry(entry, group, index, sieve, values)?.length ?? 0;
     forEachBlock(entry, (kind, from, to) => {
       if (kind === BLOCK.value) valueBytes.set(nameOfValue({ group, index, id: readU32(entry, from) }), to - from);
     });

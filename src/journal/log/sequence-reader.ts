@@ -3,9 +3,10 @@ import { BatchView } from '../batch/batch-view.js';
 import { CODEC } from '../batch/layout.js';
 import { isReference } from '../direct/reference.js';
 import type { EntryPlace } from '../keeper.js';
+import { MergedEntry } from '../merging/merged-entry.js';
 import type { PartitionKey, RecordVisitor, Sequence } from '../ports.js';
 import type { FoundBatch } from '../remote/remote-reader.js';
-import { ENTRY_HEAD_BYTES } from './entry.js';
+import { ENTRY_HEAD_BYTES, hasMergedBatches } from './entry.js';
 import type { Group } from './group.js';
 import type { InflatedBatches } from './inflated-batches.js';
 import { loadReferred } from './partition-reader.js';
@@ -35,10 +36,12 @@ export class SequenceReader {
     let view = this.#view;
     let entry: Uint8Array | null = null;
     let entryEnd = 0;
+    let merged: MergedEntry | null = null;
     let searchFrom = 0;
     let key: PartitionKey = 0;
     let firstSequence = 0;
     let blockEnd = 0;
+    let isInflated = false;
     const hasKept = group.kept.count > 0;
     let rest = bytesMax;
     let inflatedBytes = 0; // They end the call before the next batch: what is inflated is worth reading.
@@ -57,33 +60,37 @@ export class SequenceReader {
           const isLocated = this.#locate(sequence, location);
           entryEnd = isLocated ? location.end : 0;
           entry = isLocated ? group.entryAt(location.segment, location.index) : null;
+          merged = entry !== null && hasMergedBatches(entry) ? new MergedEntry(entry) : null;
           searchFrom = ENTRY_HEAD_BYTES;
         }
         if (inflatedBytes > bytesMax) return i - from;
         view = this.#view;
-        const holder = entry !== null && finder.findSequence(entry, searchFrom, sequence) ? entry : null;
+        const inMerged = merged?.find(sequence) ?? null;
+        const holder = inMerged === null && entry !== null && finder.findSequence(entry, searchFrom, sequence) ? entry : null;
+        blockEnd = Number.POSITIVE_INFINITY;
         if (holder !== null && !isReference(holder, finder.at)) {
           searchFrom = finder.to;
           key = finder.key;
           firstSequence = finder.firstSequence;
           view.reset(holder, finder.at, finder.to);
         } else {
-          const referred = holder === null ? 'gathered' : this.#findReferred(holder, isLocal, i > from);
+          const referred = holder === null ? (inMerged ?? 'gathered') : this.#findReferred(holder, isLocal, i > from);
           const found = referred !== 'gathered' ? referred : isLocal ? null : this.#findEvicted(sequences, i, to, i > from);
           if (found === 'later') return i - from;
+          blockEnd = found?.runEnd ?? 0;
           if (found === null) continue;
           key = found.key;
           firstSequence = found.firstSequence;
           view.reset(found.bytes, found.from, found.to);
         }
-        if (view.codec === CODEC.none) rest -= view.byteLength;
-        else view = this.#inflated.viewOf(key, view);
-        blockEnd = firstSequence + view.lastOffsetDelta + 1;
+        isInflated = view.codec !== CODEC.none || view.isMerged;
+        if (isInflated) view = this.#inflated.viewOf(key, view);
+        else rest -= view.byteLength;
+        blockEnd = Math.min(blockEnd, firstSequence + view.lastOffsetDelta + 1);
       }
       const partition = group.find(key);
       const offset = view.baseOffset + (sequence - firstSequence);
       if (partition === undefined || offset < partition.logStart) continue;
-      const isInflated = view.codec !== CODEC.none;
       const isFresh = view.index < 0;
       const isThere = view.seekOffset(offset);
       if (isInflated && isFresh) inflatedBytes += view.recordsBytes.length;
@@ -125,7 +132,7 @@ export class SequenceReader {
     const end = this.#view.lastOffset + 1;
     if (partition === undefined || end <= partition.localStart) return 'gathered';
     const bytes = this.#group.remoteReader.resolve(entry, at, to, isLocal ? 'never' : 'now');
-    if (bytes !== null) return { key, bytes, from: 0, to: bytes.length, firstSequence };
+    if (bytes !== null) return { key, bytes, from: 0, to: bytes.length, firstSequence, runEnd: Number.POSITIVE_INFINITY };
     if (isLocal) return null;
     loadReferred(partition, end);
     if (hasProgress) return 'later';

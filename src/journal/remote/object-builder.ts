@@ -2,7 +2,8 @@ import { lengthOf } from '../../base/byte-pieces.js';
 import { checksum } from '../../storage/checksum.js';
 import type { BatchView } from '../batch/batch-view.js';
 import { writeI16, writeI32 } from '../batch/layout.js';
-import type { Offset, PartitionKey, Sequence } from '../ports.js';
+import { eachRun } from '../log/sequence-runs.js';
+import type { BatchSequences, Offset, PartitionKey, Sequence } from '../ports.js';
 import { CHUNK_BYTES, type ChunkPool } from './chunk-pool.js';
 import { IntegerWriter } from './integer-writer.js';
 import { writePageFacts } from './part-index.js';
@@ -41,15 +42,22 @@ export class PartBuilder {
   }
 
   /** Copies the batch. @param timestampMs the time by which the batch is found, and expires. */
-  add(batch: BatchView, sequence: Sequence, timestampMs: number): void {
+  add(batch: BatchView, sequences: BatchSequences, timestampMs: number): void {
+    const sequence = sequences.of(0);
     const length = SEQUENCE_BYTES + batch.byteLength;
     if (this.#length + length > PAGE_BYTES) this.#endPage();
     if (this.first < 0) {
       this.first = batch.baseOffset;
       this.firstSequence = sequence;
     }
-    if (this.#length === 0) this.#pageSequence = sequence;
-    this.#runs.writeRun(this.#length === 0 ? 0 : sequence - this.endSequence, batch.lastOffsetDelta + 1);
+    if (this.#length === 0) {
+      this.#pageSequence = sequence;
+      this.endSequence = sequence;
+    }
+    eachRun(sequences, 0, batch.lastOffsetDelta + 1, (first, count) => {
+      this.#runs.writeRun(first - this.endSequence, count);
+      this.endSequence = first + count;
+    });
     writeI16(sequenceBytes, 0, Math.floor(sequence / 2 ** 32));
     writeI32(sequenceBytes, 2, sequence % 2 ** 32);
     this.#write(sequenceBytes);
@@ -57,7 +65,6 @@ export class PartBuilder {
     this.#length += length;
     this.#pageTimestamp = Math.max(this.#pageTimestamp, timestampMs);
     this.end = batch.lastOffset + 1;
-    this.endSequence = sequence + batch.lastOffsetDelta + 1;
     this.records += batch.recordCount;
     this.bytes += batch.byteLength;
   }

@@ -3,7 +3,8 @@ import { NOT_LOADED } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import { AT, readI32, readI64, setBaseOffset } from '../batch/layout.js';
 import { rangeOf } from '../direct/reference.js';
-import type { Offset, PartitionKey, Sequence } from '../ports.js';
+import { SequenceRuns } from '../log/sequence-runs.js';
+import type { BatchSequences, Offset, PartitionKey, Sequence } from '../ports.js';
 import { eachBatch, hasSequence, type Page, readIndex } from './part-index.js';
 import { RangeCache } from './range-cache.js';
 import type { RemotePart } from './remote-object.js';
@@ -13,16 +14,18 @@ const INDEX_SHARE = 1 / 8;
 /** A reader is never read ahead for by more than this. */
 const AHEAD_BYTES_MAX = 4 * 2 ** 20;
 
-/** A batch in a page. */
+/** The batch that has a wanted sequence. */
 export interface FoundBatch {
   readonly key: PartitionKey;
   readonly bytes: Uint8Array;
   readonly from: number;
   readonly to: number;
+  /** The wanted record has its sequence less this as its offset delta, and so have the following ones below `runEnd`. */
   readonly firstSequence: Sequence;
+  readonly runEnd: Sequence;
 }
 
-export type BatchVisitor = (batch: BatchView, baseSequence: Sequence) => boolean;
+export type BatchVisitor = (batch: BatchView, sequences: BatchSequences) => boolean;
 
 const asIs = (bytes: Uint8Array): Uint8Array => bytes;
 
@@ -31,6 +34,7 @@ export class RemoteReader {
   readonly #pages: RangeCache<Uint8Array>;
   readonly #indexes: RangeCache<readonly Page[]>;
   readonly #view = new BatchView();
+  readonly #sequences = new SequenceRuns();
   #waiting: (() => void)[] = [];
 
   constructor(remote: RemoteStorage | null, cacheBytes: number) {
@@ -65,7 +69,7 @@ export class RemoteReader {
     for (const [at, page] of pages.entries()) {
       if (page.end <= offset) continue;
       const bytes = this.#pages.find(page, asIs);
-      if (bytes !== null && this.#visitPage(bytes, offset, visit)) continue;
+      if (bytes !== null && this.#visitPage(page, bytes, offset, visit)) continue;
       const rest = this.#readAhead(pages, at + 1, Math.min(aheadBytes, AHEAD_BYTES_MAX));
       if (rest > 0 && next !== undefined) this.#readAhead(this.#indexes.readAhead(indexOf(next, 0), parserOf(next)) ?? [], 0, rest);
       if (bytes === null) throw NOT_LOADED;
@@ -80,7 +84,7 @@ export class RemoteReader {
       if (page.end <= offset || page.maxTimestamp < timestampMs) continue;
       const bytes = this.#pages.find({ ...page, aheadTo: page.offset + page.length }, asIs);
       if (bytes === null) throw NOT_LOADED;
-      if (!this.#visitPage(bytes, offset, visit)) return false;
+      if (!this.#visitPage(page, bytes, offset, visit)) return false;
     }
     return true;
   }
@@ -97,7 +101,7 @@ export class RemoteReader {
       const bytes = this.#pages.find(pages[at], asIs);
       this.#readAhead(pages, at + 1, 1);
       if (bytes === null) throw NOT_LOADED;
-      return batchOf(part.key, bytes, sequence);
+      return batchOf(part.key, pages[at], bytes, sequence);
     }
     if (isUnknown) throw NOT_LOADED;
     return null;
@@ -135,11 +139,15 @@ export class RemoteReader {
     return pages;
   }
 
-  #visitPage(bytes: Uint8Array, offset: Offset, visit: BatchVisitor): boolean {
+  #visitPage({ runs, firstSequence }: Page, bytes: Uint8Array, offset: Offset, visit: BatchVisitor): boolean {
     const view = this.#view;
-    return eachBatch(bytes, (from, to, firstSequence) => {
+    const sequences = this.#sequences.reset(runs, 0, runs.length, firstSequence);
+    return eachBatch(bytes, (from, to) => {
       view.reset(bytes, from, to);
-      return view.lastOffset < offset || visit(view, firstSequence);
+      const count = view.lastOffsetDelta + 1;
+      const goesOn = view.lastOffset < offset || visit(view, sequences);
+      sequences.skip(count);
+      return goesOn;
     });
   }
 
@@ -169,10 +177,13 @@ function parserOf(part: RemotePart): (index: Uint8Array) => readonly Page[] {
   return (index) => readIndex(part, index);
 }
 
-function batchOf(key: PartitionKey, bytes: Uint8Array, sequence: Sequence): FoundBatch | null {
+function batchOf(key: PartitionKey, { sequences }: Page, bytes: Uint8Array, sequence: Sequence): FoundBatch | null {
   let found: FoundBatch | null = null;
-  eachBatch(bytes, (from, to, firstSequence) => {
-    if (sequence <= firstSequence + readI32(bytes, from + AT.lastOffsetDelta)) found = { key, bytes, from, to, firstSequence };
+  let offsetDelta = sequences.placeOf(sequence);
+  eachBatch(bytes, (from, to) => {
+    const count = readI32(bytes, from + AT.lastOffsetDelta) + 1;
+    if (offsetDelta < count) found = { key, bytes, from, to, firstSequence: sequence - offsetDelta, runEnd: sequences.runEnd };
+    offsetDelta -= count;
     return found === null;
   });
   return found;

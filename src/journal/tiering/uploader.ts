@@ -13,6 +13,8 @@ import type { TieringTools } from './tools.js';
 const UPLOADS_MAX = 2;
 /** It bounds the row of an object in the manifest. */
 const PARTS_MAX = 1000;
+/** With this many objects to upload, a group does not wait for the merging of its batches, which may get no CPU at a peak. */
+const MERGED_LAG_MAX = 4;
 /** The memory of past uploads is given up after this time without one. */
 const POOL_IDLE_MS = 30_000;
 /** The pauses after failures in a row. */
@@ -110,7 +112,10 @@ export class Uploader {
     const { clock, random, limits, isClosed } = this.#tools;
     const startedMs = clock.monotonicMs();
     const ends = partitions.map(({ stableEnd }) => stableEnd);
-    const parts = await packParts(this.#tools, partitions, limits().objectBytes, this.#pool);
+    const { objectBytes } = limits();
+    const hasTime = (): boolean =>
+      !this.isPressed && partitions.reduce((sum, { lagBytes }) => sum + lagBytes, 0) < objectBytes * MERGED_LAG_MAX;
+    const parts = await packParts(this.#tools, partitions, objectBytes, this.#pool, hasTime);
     if (parts.length === 0 || isClosed()) {
       this.#resting.add(group);
       return;

@@ -184,7 +184,7 @@ test('checkpoints: a seeded group hides aborted records, also those whose marker
   const sequences: number[] = [];
   const read = (): unknown => {
     sequences.length = 0;
-    return log.read(0, 1 << 20, (_batch, sequence) => sequences.push(sequence) > 0);
+    return log.read(0, 1 << 20, (_batch, runs) => sequences.push(runs.of(0)) > 0);
   };
   for (let tries = 0; tries < 10 && unlessNotLoaded(read, null) === null; tries += 1) await rig.elapse(1000);
   assert.deepEqual(sequences, [1, 2, 3, 4, 5, 6]);

@@ -7,7 +7,7 @@ const VERSION_AT = 8;
 
 function entryOf(term: number, version: number): Uint8Array {
   const bytes = new Uint8Array(ENTRY_HEAD_BYTES);
-  sealEntry(bytes, bytes.length, { place: { segment: 1, group: 3, index: 9 }, term, firstSequence: 1, span: 0, isRewritten: false });
+  sealEntry(bytes, bytes.length, { place: { segment: 1, group: 3, index: 9 }, term, firstSequence: 1, span: 0, kind: 0 });
   bytes[VERSION_AT] = version;
   writeU32(bytes, 4, checksum(bytes, VERSION_AT, bytes.length));
   return bytes;

@@ -99,7 +99,8 @@ function joiningScan(log: PartitionReader, request: ReadRequest, place: number):
 function timestampAt({ journal }: ShardCore, log: PartitionReader, offset: Offset): number | null {
   let timestampMs: number | null = null;
   const note = (batch: RecordBatch): boolean => {
-    timestampMs = batch.baseTimestamp;
+    // The records of a merged batch may have come hours apart.
+    timestampMs = batch.isMerged && batch.seekOffset(offset) ? batch.timestamp : batch.baseTimestamp;
     return false;
   };
   unlessBusy(() => journal.lend(() => log.read(offset, 1, note), false), null);

@@ -1,6 +1,6 @@
 import { eachRecord } from '../../../journal/batch/each-record.js';
 import { CODEC } from '../../../journal/batch/layout.js';
-import type { Offset, RecordBatch, Sequence } from '../../../journal/ports.js';
+import type { BatchSequences, Offset, RecordBatch } from '../../../journal/ports.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import { readRecord } from '../../topics/messages/record-fields.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
@@ -79,11 +79,11 @@ export class MessagePages<Message extends PlacedMessage> {
     let hasInflated = false;
     const isFull = (): boolean => messages.size >= PAGE_RECORDS_MAX || bytes >= PAGE_BYTES;
     const isSmall = (): boolean => messages.size < PAGE_RECORDS_MIN && !isFull() && !hasInflated;
-    const take = (batch: RecordBatch, baseSequence: Sequence): boolean => {
+    const take = (batch: RecordBatch, sequences: BatchSequences): boolean => {
       hasInflated ||= batch.codec !== CODEC.none;
       eachRecord(batch, () => {
         if (batch.offset < to || batch.offset > batch.lastOffset) return true;
-        messages.set(batch.offset, this.convert(address, batch, positionOf(context.journal, group, baseSequence + batch.offsetDelta)));
+        messages.set(batch.offset, this.convert(address, batch, positionOf(context.journal, group, sequences.of(batch.offsetDelta))));
         bytes += batch.headersOffset + batch.headersLength - batch.keyOffset;
         to = batch.offset + 1;
         return !isFull();

@@ -33,8 +33,8 @@ export function openPartitionWrites(
   directory.context.peers.serve(FIND_SEQUENCE, ([address, offset], call) =>
     directory.serve(address, call, (log) => {
       let sequence: Sequence | null = null;
-      const take: Scan['take'] = (batch, baseSequence) => {
-        if (batch.baseOffset <= offset) sequence = baseSequence + offset - batch.baseOffset;
+      const take: Scan['take'] = (batch, sequences) => {
+        if (batch.baseOffset <= offset) sequence = sequences.of(offset - batch.baseOffset);
         return false;
       };
       try {

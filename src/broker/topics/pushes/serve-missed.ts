@@ -129,5 +129,5 @@ class PageReader {
 
 /** Whether a Kafka producer certainly wrote the batch. Its plain batches look like those of the broker. */
 function isOfProducer(batch: RecordBatch): boolean {
-  return batch.producerId >= 0 || batch.codec !== CODEC.none;
+  return batch.producerId >= 0 || (batch.codec !== CODEC.none && !batch.isMerged);
 }

@@ -1,5 +1,6 @@
-import { type BatchRules, COMPRESSIONS } from '../../../broker/topics/publish/checked-batch.js';
+import type { BatchRules } from '../../../broker/topics/publish/checked-batch.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
+import { namedCompressionOf } from '../topic-compression.js';
 import { defaultOf } from './topic-setting-table.js';
 
 /** The longest batch that is stored, even if `max.message.bytes` allows more. */
@@ -21,14 +22,12 @@ export function rulesOf(topic: StreamTopic): TopicRules {
     const configOf = (name: string): string => setOf(name) ?? defaultOf(name) ?? '';
     // Before Kafka 4, one setting limited both directions.
     const skewOf = (name: string): number => Number(setOf(name) ?? setOf('message.timestamp.difference.max.ms') ?? defaultOf(name));
-    const codec = COMPRESSIONS[configOf('compression.type')];
-    const level = `compression.${configOf('compression.type')}.level`;
     rules = {
       batchBytesMax: Math.min(MESSAGE_BYTES_MAX, Number(configOf('max.message.bytes'))),
       behindMsMax: skewOf('message.timestamp.before.max.ms'),
       aheadMsMax: skewOf('message.timestamp.after.max.ms'),
       hasAppendTime: configOf('message.timestamp.type') === 'LogAppendTime',
-      compression: codec === undefined ? null : { codec, level: defaultOf(level) === configOf(level) ? null : Number(configOf(level)) },
+      compression: namedCompressionOf(topic.topicConfigs),
       needsKeys: topic.settings.isCompacted,
       allowsZstd: true,
       copiesMin: Number(configOf('min.insync.replicas')),

@@ -8,6 +8,7 @@ import { tierOf } from '../../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import { CREDENTIALS_MARK_KEY } from '../../../metadata/ports.js';
+import { mergedCompressionOf } from '../../../protocols/kafka/topic-compression.js';
 import { paceOf } from '../../../protocols/kafka/topic-pace.js';
 import { collectSoon } from './collector.js';
 
@@ -195,7 +196,8 @@ function laterRevision(revision: number, record: { readonly revision: number } |
 export function definitionOf({ revision: _revision, ...stream }: ResourceRecord<'stream'>): StreamDefinition {
   const pace = paceOf(stream.topicConfigs);
   const { mode, ...local } = tierOf(stream);
-  const paced = pace === undefined ? stream.settings : { ...stream.settings, pace };
+  const compressed = { ...stream.settings, compression: mergedCompressionOf(stream.topicConfigs) };
+  const paced = pace === undefined ? compressed : { ...compressed, pace };
   const intake = intakeOf(stream);
   const priority = priorityOf(stream);
   const ranked = priority === 0 ? stream : { ...stream, priority };

@@ -13,6 +13,7 @@ import { partitionOf, streamOf } from '../../../journal/partition-key.js';
 import { groupsOfLane, lanesOf, memoryGroupsOf } from '../../../journal/placement.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import { ShardJournal } from '../../../journal/shard-journal.js';
+import { featuresOf } from '../../../metadata/feature-level.js';
 import type { Settings } from '../../../settings/schema.js';
 import { MemoryDisk } from '../../../storage/memory-disk.js';
 import { openMemoryStore } from '../../../storage/memory-store.js';
@@ -60,6 +61,7 @@ export function* openJournal(
     return yield* ShardJournal.open({
       ...journalLimits(settings),
       remote: platform.remote,
+      merger: platform.openMerger(log),
       random: platform.random,
       lanes,
       shape,
@@ -95,6 +97,7 @@ export function openLaneJournal(
   return ShardJournal.open({
     ...journalLimits(settings),
     remote: platform.remote,
+    merger: platform.openMerger(log),
     random: platform.random,
     lanes,
     shape,
@@ -108,8 +111,10 @@ export function openLaneJournal(
 
 function catalogueOptions(
   catalogue: ThreadCatalogue,
-): Pick<ShardJournalOptions, 'isDeleted' | 'areSettingsConfirmed' | 'checkpointTarget'> {
+): Pick<ShardJournalOptions, 'isDeleted' | 'areSettingsConfirmed' | 'checkpointTarget' | 'mayMerge'> {
+  const features = featuresOf(catalogue);
   return {
+    mayMerge: () => features.has('merged-batches'),
     isDeleted: (stream) => catalogue.isDeleted(stream),
     areSettingsConfirmed: () => catalogue.isConfirmed,
     checkpointTarget: () => checkpointTargetOf(catalogue.reader),
@@ -122,6 +127,7 @@ export function journalLimits({ journal, storage: { remote } }: Settings): Journ
     freeSpaceMin: journal.free_space_min,
     segmentBytes: journal.segment_bytes,
     segmentAgeMs: journal.segment_age,
+    mergeRate: journal.compression_rate,
     tiering: {
       objectBytes: remote.object_bytes,
       uploadIntervalMs: remote.upload_interval,

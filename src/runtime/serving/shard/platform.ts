@@ -5,6 +5,7 @@ import { type EventLoop, SYSTEM_LOOP } from '../../../base/event-loop.js';
 import type { Logger } from '../../../base/logger.js';
 import { type Random, SystemRandom } from '../../../base/random.js';
 import type { PauseRules } from '../../../broker/topics/gather/write-pause.js';
+import type { Merger } from '../../../journal/merging/ports.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../../journal/replication/limits.js';
 import { type CellWaits, systemWaits } from '../../../ring/cell-waits.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -24,6 +25,7 @@ import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../../core/links/outbound-
 import { GarbageWatch } from '../../core/threads/garbage-watch.js';
 import { chooseTimeSlice } from '../../core/threads/time-slice.js';
 import { RemoteLink } from '../storage/remote-link.js';
+import { MergePool } from './merge-pool.js';
 import type { ShardHandOver } from './orders.js';
 
 /** Everything that a shard takes from its thread and its machine. The simulator in test/simulation/broker has the other implementation. */
@@ -46,6 +48,8 @@ export interface ShardPlatform {
   readonly checkStoreFiles?: typeof checkStoreFiles;
   /** Checks the table of a store that another thread has open. A platform without files lacks it. */
   readonly scrubTable?: typeof scrubTable;
+  /** The mergers of all journals of the thread share one pool. */
+  openMerger(log: Logger): Merger;
   /** Serves all journals of the thread. Undefined on a node without `storage.remote.url`. */
   readonly remote: RemoteStorage | undefined;
   /** Gives `remote` its port to the storage thread, or null when that thread has died. */
@@ -64,6 +68,7 @@ export interface ShardPlatform {
 /** The platform of the calling thread. */
 export function systemPlatform({ transportKind, peers, settings }: ShardHandOver): ShardPlatform {
   const remote = settings.storage.remote.url === '' ? undefined : new RemoteLink();
+  const merges = new MergePool();
   return {
     clock: new SystemClock(),
     random: new SystemRandom(),
@@ -76,6 +81,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     openStore: openInventoriedStore,
     checkStoreFiles,
     scrubTable,
+    openMerger: (log) => merges.mergerFor(log),
     remote,
     connectRemote: (port) => remote?.connect(port),
     openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
 import type { Clock } from '../../../../src/base/clock.js';
 import { BrokerError } from '../../../../src/base/errors.js';
+import { mergeBlocks } from '../../../../src/journal/merging/merge-blocks.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
 import type { ReplicaLimits } from '../../../../src/journal/replication/limits.js';
 import { LINK_LIMITS_DEFAULT } from '../../../../src/runtime/core/links/outbound-link.js';
@@ -26,6 +27,7 @@ import { stagedLanesOf } from './staged-lanes.js';
 /** The usual time that a thread takes to load, and that a message takes between two threads. */
 const LOAD_MS = 20;
 const LOAD_PAUSE_MS = 10;
+const MERGE_MS = 3;
 const MESSAGE_MS = 1;
 const EAGER_PAUSES = { socketsMin: 1, writeMsMin: 2 };
 
@@ -172,6 +174,7 @@ export class ShardThread implements Thread<ShardOrder> {
       chooseTimeSlice: () => {},
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
+      openMerger: () => ({ merge: (task) => new Promise((resolve) => actor.after(MERGE_MS, () => resolve(mergeBlocks(task)))) }),
       remote: tiered?.bucket.remoteOf(actor),
       connectRemote: () => {},
       openTransport: (options) => {
