@@ -64,6 +64,10 @@ const LEVELS = {
   'record-runs': 13,
   /** Sealed segments and remote objects may have merged batches. */
   'merged-batches': 13,
+  /** Log groups store where the last message of each topic is. */
+  'last-values': 13,
+  /** Operators can read the records of a stream by a topic filter. */
+  'record-filters': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

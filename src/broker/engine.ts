@@ -58,6 +58,7 @@ import { PushDrain } from './topics/pushes/push-drain.js';
 import { PushMarker } from './topics/pushes/push-marker.js';
 import { serveMissed } from './topics/pushes/serve-missed.js';
 import type { ClientQuota } from './topics/quotas/client-quotas.js';
+import type { ReplayLogs } from './topics/replay/ports.js';
 import { divideReplays } from './topics/replay/replay.js';
 import { ReplayServer } from './topics/replay/serve-replay.js';
 import { loadRetained, startRetained } from './topics/retained/retain.js';
@@ -103,6 +104,7 @@ export class BrokerEngine {
   readonly topics: TopicsPort;
   readonly streams: ShardStreams;
   readonly reader: CommittedReader;
+  readonly replayLogs: ReplayLogs;
   readonly writes: ShardWrites;
   readonly records: ShardRecords;
   readonly queues: ShardQueues;
@@ -153,7 +155,8 @@ export class BrokerEngine {
     this.#readers = new WaitingReaders(context);
     parts.journal.keepFor(this.#readers);
     this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, isDeleted: true, filter: '#' }));
-    this.#replays = new ReplayServer(context, parts.replayLogs);
+    this.replayLogs = parts.replayLogs;
+    this.#replays = new ReplayServer(context, parts.replayLogs, parts.savedOffsetsMin);
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
     this.#marks = new PushMarker(context);

@@ -85,6 +85,8 @@ export class ShardJournal implements Journal {
   fault: StoreError | null = null;
   #onIdle: () => void = () => {};
   isClosed = false;
+  /** It rises when a partition is opened, or gets its first whole batch. */
+  partitionChanges = 0;
   /** No commit is sent while a backup takes the snapshots of all shards. */
   isPaused = false;
 
@@ -244,6 +246,7 @@ export class ShardJournal implements Journal {
   }
 
   onOpened(partition: Partition): void {
+    this.partitionChanges += 1;
     this.#deleted.onOpened(partition);
   }
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { count, DAY, duration, size } from './forms.js';
+import { count, DAY, duration, MIB, size } from './forms.js';
 
 /* Settings of what MQTT keeps in the journal beside sessions: delayed and retained messages. They stand in the section `mqtt`. */
 
@@ -8,6 +8,12 @@ const YEARS_10 = 3650 * DAY;
 export const MQTT_KEPT = {
   exclusive_subscriptions: z.boolean().default(true).describe('Allow $exclusive/... subscriptions, which one session at a time can have'),
   replays_max: count(8, 0, 1000, '$replay/... subscriptions that one connection may have; 0: none'),
+  last_values_bytes: size(
+    256 * MIB,
+    MIB,
+    2 ** 40,
+    'Memory of each shard for the topics of $replay/last, which take about 500 bytes each; beyond it, silent topics are left out',
+  ),
   delayed_messages_max: count(1_000_000, 0, 2 ** 30, 'Delayed messages that may wait on the node or in the cluster; 0: none'),
   delayed_max: duration(49 * DAY, 0, YEARS_10, 'Longest delay of a $delayed/... message'),
   retained_bytes_max: size(0, 0, 2 ** 50, 'Total size of the retained messages of the node or cluster; 0: no limit'),

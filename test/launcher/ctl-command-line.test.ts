@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { EXIT } from '../../src/launcher/command-line.js';
 import { type CtlLine, isCtlLine, parseCtlLine } from '../../src/launcher/ctl/command-line.js';
 import { commandTree, verbsOf, withQuestions } from '../../src/launcher/ctl/command-tree.js';
-import { tailStart } from '../../src/launcher/ctl/tail.js';
+import { positionOf } from '../../src/launcher/ctl/record-range.js';
 import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 import { runWithStub } from './stub-node.js';
 
@@ -113,11 +113,11 @@ test('ctl command line: a number that was milliseconds all along is taken, and s
 });
 
 test('ctl command line: tail begins at an offset, an end, a time or some time ago', () => {
-  assert.deepEqual(tailStart('1200'), { kind: 'offset', offset: 1200 });
-  assert.deepEqual(tailStart('earliest'), { kind: 'earliest' });
-  assert.deepEqual(tailStart('latest'), { kind: 'latest' });
-  assert.deepEqual(tailStart('10m'), { kind: 'ago', ms: 600_000 });
-  assert.deepEqual(tailStart('2026-05-01T12:00:00Z'), { kind: 'time', timestampMs: Date.UTC(2026, 4, 1, 12) });
+  assert.deepEqual(positionOf('1200'), { kind: 'offset', offset: 1200 });
+  assert.deepEqual(positionOf('earliest'), { kind: 'earliest' });
+  assert.deepEqual(positionOf('latest'), { kind: 'latest' });
+  assert.deepEqual(positionOf('10m'), { kind: 'ago', ms: 600_000 });
+  assert.deepEqual(positionOf('2026-05-01T12:00:00Z'), { kind: 'time', timestampMs: Date.UTC(2026, 4, 1, 12) });
   assert.match(refused('stream', 'tail', 'orders', '--from', 'noon').err, /Must be an offset, a time/);
 });
 

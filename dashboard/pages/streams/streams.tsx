@@ -148,6 +148,7 @@ function Storage(): JSX.Element | null {
             about: value.pendingBytes > 0 && t.storage.pending(size(value.pendingBytes)),
           },
           { label: t.storage.streams, value: size(value.streamsBytes), about: t.storage.streamsAbout },
+          { label: t.storage.uncompressed, value: size(value.uncompressedBytes), about: t.storage.uncompressedAbout },
           { label: t.storage.internal, value: size(value.internalBytes), about: t.storage.internalAbout },
           { label: t.storage.overhead, value: size(value.overheadBytes), about: t.storage.overheadAbout },
         ]}

@@ -35,6 +35,8 @@ export const STREAMS = {
     pending: (size: string) => `and at least ${size} in the write-ahead log`,
     streams: 'Streams',
     streamsAbout: 'Readable records of all tenants',
+    uncompressed: 'Streams, uncompressed',
+    uncompressedAbout: 'Before closed segments were compressed',
     internal: 'Internal records',
     internalAbout: 'Copies for MQTT sessions, delayed messages',
     overhead: 'Overhead',

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import type { Infer } from '../../settings/infer.js';
+import { isTopicFilter } from '../../settings/topic-filters.js';
 import { type AnswerOf, defineQuestion, openObject, silentField, tenantAsk } from './question.js';
 
 /* A stream partition by partition, with whole records: what `stream describe`, `stream tail` and `stream export` need. */
@@ -79,6 +80,12 @@ const partitionPage = openObject({
 });
 export type PartitionPage = Infer<typeof partitionPage>;
 
+export const topicFilterAsk = z
+  .string()
+  .max(65_535)
+  .refine(isTopicFilter, 'must be an MQTT topic filter: + and # are whole levels, and # is the last one')
+  .describe('Only records whose MQTT topic matches this filter');
+
 export const STREAM_READ = defineQuestion({
   name: 'stream-read',
   summary: 'Reads about 500 kB of records from given offsets, without truncating or decoding them',
@@ -89,6 +96,7 @@ export const STREAM_READ = defineQuestion({
       .array(z.tuple([whole, whole]))
       .max(PLACES_MAX)
       .describe('Pairs of partition and offset; in a URL as JSON, such as [[0,1200],[1,0]]'),
+    filter: topicFilterAsk.optional(),
     key: z.string().optional().describe('Only records with this key'),
     search: z.string().optional().describe('Only records that contain this text'),
   }),

@@ -13,6 +13,7 @@ import {
   tenantAsk,
 } from './question.js';
 import { secret } from './secret-fields.js';
+import { topicFilterAsk } from './stream-partitions.js';
 
 /*
   Records of a stream. Every answer says where to go on in both directions:
@@ -62,7 +63,7 @@ export type RecordRow = Infer<typeof recordRow>;
 
 export const STREAM_RECORDS = defineQuestion({
   name: 'stream-record-list',
-  summary: 'Reads the records of a stream by time, offset or key, or searches them for a text',
+  summary: 'Reads the records of a stream by time, offset, topic or key, or searches them for a text',
   asks: z.strictObject({
     name: z.string().min(1).max(249).describe('Name of the stream'),
     tenant: tenantAsk,
@@ -72,6 +73,12 @@ export const STREAM_RECORDS = defineQuestion({
       .max(100)
       .default('latest')
       .describe('Where to start: latest, earliest, an offset, a time (ISO 8601 or milliseconds since the epoch), or an age such as 10m'),
+    until: z
+      .string()
+      .max(100)
+      .default('')
+      .describe('Where to end, exclusively: an offset, a time or an age, as for `from`; empty: nowhere'),
+    filter: topicFilterAsk.default(''),
     key: z.string().max(65_536).default('').describe('Only records with this key'),
     search: z.string().max(1000).default('').describe('Only records whose key, headers or value contain this text'),
     limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of records'),
@@ -84,7 +91,7 @@ export const STREAM_RECORDS = defineQuestion({
     next: z.string().describe('The `after` value for newer records; never null, because more may arrive'),
     previous: z.string().nullable().describe('The `before` value for older records; null if there are none'),
     scanned: z.int().describe('Number of records that were examined'),
-    isEnd: z.boolean().describe('There are no newer records at present'),
+    isEnd: z.boolean().describe('There are no newer records at present, or none before `until`'),
     decodesAll: z
       .boolean()
       .optional()

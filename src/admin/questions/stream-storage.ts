@@ -9,6 +9,7 @@ export const STORAGE_SHOW = defineQuestion({
     text: z.string().describe('Explains the sizes: journalBytes + pendingBytes = streamsBytes + internalBytes + overheadBytes'),
     journalBytes: z.number().describe('The size of the segment files, as `journal status` reports it'),
     streamsBytes: z.number().describe('Readable records of the streams on disk, of all tenants'),
+    uncompressedBytes: z.number().describe('What `streamsBytes` would be without the compression of closed segments'),
     internalBytes: z.number().describe('Delayed messages, and copies of Kafka records for MQTT sessions and shared subscriptions'),
     overheadBytes: z
       .number()

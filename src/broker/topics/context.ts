@@ -81,6 +81,8 @@ export interface BrokerParts {
   readonly accessEvents?: AccessEvents;
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
+  /** Replaces `SAVED_OFFSETS_MIN` of replay/last-values.ts. The simulator sets it, because its runs have few messages. */
+  readonly savedOffsetsMin?: number | undefined;
   readonly storageUse: StorageUse;
   readonly features: Features;
   /** Where the retained message of a topic is kept, and all those places. */

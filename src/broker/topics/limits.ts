@@ -28,6 +28,8 @@ export interface ShardLimits {
   readonly retainedCollectRate: number;
   /** See publish/report-unretained.ts. */
   readonly reportsUnretained: boolean;
+  /** The memory in which a shard notes where the last message of each topic is. */
+  readonly lastValuesBytesMax: number;
   /** Longest time that a message may wait to be published. */
   readonly delayedMaxMs: number;
   /** The sequence numbers of an idempotent producer are kept for at least this long after its last batch. */

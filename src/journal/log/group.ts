@@ -45,6 +45,7 @@ export interface GroupJournal extends Pick<Journal, 'group' | 'groupOf' | 'trunc
   readonly remoteReader: RemoteReader;
   directUploadsOf(group: Group): DirectUploads;
   onOpened(partition: Partition): void;
+  partitionChanges: number;
 }
 
 /** What a group needs of its lane. */
@@ -246,6 +247,10 @@ export class Group implements GroupLog, RecordsOwner {
 
   partitionFor(key: PartitionKey): Partition {
     return this.#partitions.get(key) ?? this.open(key, UNKNOWN_SETTINGS);
+  }
+
+  onPartitionChanged(): void {
+    this.#host.journal.partitionChanges += 1;
   }
 
   drop(key: PartitionKey): void {

@@ -303,8 +303,10 @@ export class Partition implements PartitionLog {
   }
 
   #noteWholeBatch(): void {
-    if (!this.hasWholeBatches) this.group.table(WHOLE_TABLE).put(String(this.key), new Uint8Array(0));
+    if (this.hasWholeBatches) return;
+    this.group.table(WHOLE_TABLE).put(String(this.key), new Uint8Array(0));
     this.hasWholeBatches = true;
+    this.group.onPartitionChanged();
   }
 
   /** @param writer has a batch that is complete but for its base offset. */

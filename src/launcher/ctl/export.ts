@@ -3,9 +3,10 @@ import { STREAM_DESCRIBE } from '../../admin/questions/stream-partitions.js';
 import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
-import { counted, numberText } from './columns.js';
+import { counted } from './columns.js';
 import { silenceText } from './node-client.js';
-import { holeText, jsonLine, readSpans } from './records.js';
+import { faultOfRange, type RecordRange, spansOf } from './record-range.js';
+import { type Hole, holeText, jsonLine, readSpans, type Span, type WantedRecords } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
 import type { Terminal } from './terminal.js';
 import type { RunCall } from './verb.js';
@@ -14,25 +15,37 @@ const PROGRESS_MS = 500;
 /** Where a line cannot be written over. */
 const PROGRESS_PLAIN_MS = 10_000;
 
+interface ExportAction {
+  readonly range: RecordRange;
+  readonly wanted: WantedRecords;
+  /** Null: standard output. */
+  readonly path: string | null;
+}
+
 /** Writes what the stream has now; what comes meanwhile is left out. */
-export async function exportStream({ node, terminal }: RunCall, stream: NamedStream, path: string | null): Promise<number> {
+export async function exportStream(
+  { node, terminal }: RunCall,
+  stream: NamedStream,
+  { range, wanted, path }: ExportAction,
+): Promise<number> {
   const page = await node.put(STREAM_DESCRIBE, stream);
-  const { definition, partitions } = page;
   if (page.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(page)})`); // Half of a stream is not the stream.
-  const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));
-  const progress = new Progress(
-    terminal,
-    partitions.reduce((sum, { records }) => sum + records, 0),
-  );
+  const fault = faultOfRange(range, page);
+  if (fault !== null) {
+    terminal.err(`error: ${fault}\n`);
+    return EXIT.usage;
+  }
+  const spans = await spansOf(node, page, range);
+  const progress = new Progress(terminal, spans);
   const file = path === null ? null : await OutputFile.create(path);
   let isDamaged = false;
-  const pages = readSpans(node, definition, spans, (hole) => {
+  const onHole = (hole: Hole): void => {
     progress.clear();
     terminal.err(holeText(hole));
     isDamaged ||= hole.isCorrupt;
-  });
+  };
   try {
-    for await (const records of pages) {
+    for await (const records of readSpans(node, page.definition, spans, onHole, wanted)) {
       if (terminal.signal.aborted) break;
       const text = records.map(jsonLine).join('');
       if (file === null) await terminal.out(text);
@@ -60,13 +73,20 @@ export async function exportStream({ node, terminal }: RunCall, stream: NamedStr
 class Progress {
   count = 0;
   readonly #terminal: Terminal;
+  readonly #spans: readonly Span[];
   readonly #total: number;
   #saidMs = performance.now();
   #isShown = false;
 
-  constructor(terminal: Terminal, total: number) {
+  /** @param spans shrink as they are read. */
+  constructor(terminal: Terminal, spans: readonly Span[]) {
     this.#terminal = terminal;
-    this.#total = total;
+    this.#spans = spans;
+    this.#total = this.#offsetsLeft;
+  }
+
+  get #offsetsLeft(): number {
+    return this.#spans.reduce((sum, { next, end }) => sum + Math.max(0, end - next), 0);
   }
 
   add(records: number): void {
@@ -75,10 +95,8 @@ class Progress {
     const nowMs = performance.now();
     if (nowMs - this.#saidMs < (hasProgress ? PROGRESS_MS : PROGRESS_PLAIN_MS)) return;
     this.#saidMs = nowMs;
-    const percent = Math.floor((100 * Math.min(this.count, this.#total)) / Math.max(1, this.#total));
-    this.#terminal.err(
-      `${hasProgress ? '\r' : ''}${numberText(this.count)} of about ${counted(this.#total, 'record')} (${percent} %)${hasProgress ? '' : '\n'}`,
-    );
+    const percent = Math.floor((100 * (this.#total - this.#offsetsLeft)) / Math.max(1, this.#total));
+    this.#terminal.err(`${hasProgress ? '\r' : ''}${counted(this.count, 'record')} (${percent} %)${hasProgress ? '' : '\n'}`);
     this.#isShown = hasProgress;
   }
 

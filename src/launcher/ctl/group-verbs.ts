@@ -21,12 +21,12 @@ import { transactionsText } from './consumer-verbs.js';
 import { joinSilence, warnOfSilence } from './node-client.js';
 import { readList } from './pages.js';
 import { questionVerb } from './question-verb.js';
-import { type TailStart, tailStart } from './tail.js';
+import { positionOf, type RecordPosition } from './record-range.js';
 import { confirm } from './terminal.js';
 import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from './verb.js';
 
 interface ResetFlags extends TenantFlag, YesFlag {
-  readonly to?: TailStart;
+  readonly to?: RecordPosition;
   readonly shift?: number;
   readonly topic: string;
   readonly partition?: number;
@@ -72,7 +72,7 @@ export const GROUPS: VerbGroup = {
       args: ['<group>'],
       options: [
         new Option('--to <position>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(
-          tailStart,
+          positionOf,
         ),
         new Option('--shift <records>', 'move the offsets by this number of records; negative moves back')
           .argParser(shiftNumber)

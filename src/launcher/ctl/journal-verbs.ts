@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { JOURNAL_STATUS, type JournalStatus, STORAGE_SHOW } from '../../admin/questions/stream-storage.js';
+import { JOURNAL_STATUS, type JournalStatus, STORAGE_SHOW, type StorageUse } from '../../admin/questions/stream-storage.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { askControl } from '../control-client.js';
@@ -28,7 +28,7 @@ export const JOURNAL: VerbGroup = {
       covers: [JOURNAL_STATUS],
       run: showJournal,
     }),
-    questionVerb('journal usage', STORAGE_SHOW, { text: ({ text }) => `${text}\n` }),
+    questionVerb('journal usage', STORAGE_SHOW, { text: usageText }),
     verb({
       verb: 'verify',
       summary: 'Check every file of a stopped broker for damage',
@@ -54,7 +54,7 @@ export const JOURNAL: VerbGroup = {
 async function showJournal({ node, form, terminal }: RunCall): Promise<number> {
   const answer = await node.put(JOURNAL_STATUS, {});
   const usage = form === 'table' && answer.silent.length === 0 ? await node.putIfPossible(STORAGE_SHOW, {}) : null;
-  await terminal.out(form === 'json' ? json(answer) : `${statusText(answer)}${usage === null ? '' : `\n${usage.text}\n`}`);
+  await terminal.out(form === 'json' ? json(answer) : `${statusText(answer)}${usage === null ? '' : `\n${usageText(usage)}`}`);
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
@@ -160,6 +160,21 @@ function lanesText(checks: readonly LaneCheck[]): string {
 
 function renamedText(checks: readonly LaneCheck[]): string {
   return checks.flatMap(({ lane, renamed }) => renamed.map(([from, to]) => `quarantined  ${lane}/${from} as ${to}\n`)).join('');
+}
+
+function usageText(use: StorageUse): string {
+  const sizes = [
+    ['Segment files', use.journalBytes],
+    ['Streams, as stored', use.streamsBytes],
+    ['Streams, uncompressed', use.uncompressedBytes],
+    ['Internal records', use.internalBytes],
+    ['Overhead', use.overheadBytes],
+    ['Only in the write-ahead log', use.pendingBytes],
+  ] as const;
+  return `${columns(
+    ['PART', '>SIZE'],
+    sizes.map(([part, bytes]) => [part, bytesText(bytes)]),
+  )}\n${use.text}\n`;
 }
 
 function statusText({ shards }: JournalStatus): string {

@@ -13,8 +13,9 @@ import { type NodeClient, silenceText } from './node-client.js';
 
 /* Records of a stream: page after page from the broker, and as lines. */
 
-/** Selects records by their key, and by a text in key, headers or value. */
+/** Selects records by their MQTT topic, by their key, and by a text in key, headers or value. */
 export interface WantedRecords {
+  readonly filter?: string;
   readonly key?: string;
   readonly search?: string;
 }
@@ -40,7 +41,7 @@ export interface Hole {
 
 /**
  * Everything in the spans, a page of some partitions at a time; records of a partition come in order. The spans follow: who stops in between
- * may go on from them. @throws BrokerError RMQ-1024 where a shard is silent, RemoteError.
+ * may go on from them. A page may be empty. @throws BrokerError RMQ-1024 where a shard is silent, RemoteError.
  */
 export async function* readSpans(
   node: NodeClient,
@@ -64,7 +65,7 @@ export async function* readSpans(
     // Behind the end of a page is what may still be aborted: nobody waits for that.
     open = open.filter(({ partition, next, end }) => next < Math.min(end, byPartition.get(partition)?.end ?? end));
     records.sort((a, b) => a.timestampMs - b.timestampMs || a.partition - b.partition || a.offset - b.offset);
-    if (records.length > 0) yield records;
+    yield records;
   }
 }
 

@@ -15,9 +15,10 @@ import {
 import { printable } from './columns.js';
 import { exportStream } from './export.js';
 import { questionVerb } from './question-verb.js';
+import { type RecordRange, selectionOptions, wantedOf } from './record-range.js';
 import type { WantedRecords } from './records.js';
 import { changeStream, createStream, deleteStream, describeStream, listStreams, type StreamOrder } from './stream-verbs.js';
-import { type TailStart, tailStart, tailStream } from './tail.js';
+import { tailStream } from './tail.js';
 import {
   appendList,
   type RunCall,
@@ -51,9 +52,7 @@ interface SettingFlags extends TenantFlag {
   readonly localRetentionBytes?: string;
 }
 
-interface TailFlags extends TenantFlag, WantedRecords {
-  readonly partition?: number;
-  readonly from?: TailStart;
+interface TailFlags extends TenantFlag, WantedRecords, RecordRange {
   readonly raw?: boolean;
   readonly follow?: boolean;
   readonly count?: number;
@@ -161,35 +160,34 @@ export const STREAMS: VerbGroup = {
       args: ['<stream>'],
       options: [
         tenantOption(),
-        new Option('-p, --partition <number>', 'only this partition').argParser(wholeNumber),
-        new Option('--from <position>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(
-          tailStart,
-        ),
-        new Option('-f, --follow', 'also show new records, until Ctrl-C'),
+        ...selectionOptions(),
+        new Option('-f, --follow', 'also show new records, until Ctrl-C').conflicts('until'),
         new Option('--raw', 'do not decode keys and values by their registered schemas'),
-        new Option('--key <key>', 'only records with this key'),
-        new Option('--search <text>', 'only records with this text in key, headers or value'),
-        new Option('-n, --count <records>', 'number of records (default: 20; all with both --from and --follow)').argParser(wholeNumber),
+        new Option('-n, --count <records>', 'number of records (default: 20; all with --from and either --until or --follow)').argParser(
+          wholeNumber,
+        ),
       ],
       examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
       covers: [STREAM_RECORDS, STREAM_READ, STREAM_SEEK],
-      run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search, raw = false }) => {
-        const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
-        return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, isRaw: raw, count, wanted } });
+      run: (call, [name], flags) => {
+        const { tenant, follow: isFollowing = false, count = null, raw: isRaw = false } = flags;
+        return tailStream({ ...call, action: { name, tenant, range: flags, isFollowing, isRaw, count, wanted: wantedOf(flags) } });
       },
     }),
-    verb<TenantFlag & { readonly output?: string }>({
+    verb<TenantFlag & WantedRecords & RecordRange & { readonly output?: string }>({
       verb: 'export',
-      summary: 'Write all records of a stream as JSON lines',
+      summary: 'Write the records of a stream as JSON lines',
       description: 'Write the current records of a stream as JSON lines, partition by partition. Binary data is written as {"base64": ...}',
       args: ['<stream>'],
-      options: [tenantOption(), new Option('--output <file>', 'file to write; default: standard output')],
+      options: [tenantOption(), ...selectionOptions(), new Option('--output <file>', 'file to write; default: standard output')],
       examples: [
         'stream export orders --output orders.jsonl',
         'stream export orders | gzip > orders.jsonl.gz',
+        "stream export mqtt --filter 'site/1/#' --from 2d --until 1d",
         'stream export mqtt.retained',
       ],
-      run: (call, [name], { tenant, output = null }) => exportStream(call, { name, tenant }, output),
+      run: (call, [name], flags) =>
+        exportStream(call, { name, tenant: flags.tenant }, { range: flags, wanted: wantedOf(flags), path: flags.output ?? null }),
     }),
   ],
 };

@@ -1,29 +1,19 @@
-import { InvalidArgumentError } from 'commander';
-import { type PartitionRow, STREAM_DESCRIBE, STREAM_SEEK, type StreamPage } from '../../admin/questions/stream-partitions.js';
+import { STREAM_DESCRIBE, type StreamPage } from '../../admin/questions/stream-partitions.js';
 import { BrokerError } from '../../base/errors.js';
-import { parseDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { withDecoded } from './decoded-records.js';
 import { warnOfSilence } from './node-client.js';
+import { faultOfRange, type RecordRange, spansOf } from './record-range.js';
 import { type Hole, holeText, jsonLine, readSpans, type Span, type StreamRecord, textLine, type WantedRecords } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
 import { pause } from './terminal.js';
-import { type RunCall, refuseAmbiguousDuration } from './verb.js';
-
-export type TailStart =
-  | { readonly kind: 'offset'; readonly offset: number }
-  | { readonly kind: 'earliest' }
-  | { readonly kind: 'latest' }
-  | { readonly kind: 'time'; readonly timestampMs: number }
-  | { readonly kind: 'ago'; readonly ms: number };
+import type { RunCall } from './verb.js';
 
 export interface TailAction extends NamedStream {
-  /** Null: all. */
-  readonly partition: number | null;
-  /** Null: so that `count` records come. */
-  readonly from: TailStart | null;
+  /** Without `from`, the last `count` records come. */
+  readonly range: RecordRange;
   readonly wanted: WantedRecords;
-  /** Null: 20, or with `from` and `isFollowing` all. */
+  /** Null: 20, or all with `from` and either `until` or `isFollowing`. */
   readonly count: number | null;
   readonly isFollowing: boolean;
   /** Keys and values are not decoded by their schemas. */
@@ -45,8 +35,9 @@ export async function tailStream(call: TailCall): Promise<number> {
   const { action, node, terminal } = call;
   const page = await node.put(STREAM_DESCRIBE, { name: action.name, tenant: action.tenant });
   const isSilent = warnOfSilence(terminal, page);
-  if (action.from?.kind === 'offset' && action.partition === null && page.definition.partitions > 1) {
-    terminal.err('error: an offset applies to one partition; add --partition\n');
+  const fault = faultOfRange(action.range, page);
+  if (fault !== null) {
+    terminal.err(`error: ${fault}\n`);
     return EXIT.usage;
   }
   const tail = new Tail(call, page);
@@ -59,7 +50,6 @@ class Tail {
   hasFailed = false;
   readonly #call: TailCall;
   readonly #page: StreamPage;
-  readonly #rows: readonly PartitionRow[];
   /** Records that may still be shown. */
   #room: number;
   /** Where to go on, by partition. */
@@ -68,56 +58,44 @@ class Tail {
   constructor(call: TailCall, page: StreamPage) {
     this.#call = call;
     this.#page = page;
-    this.#rows = rowsOf(call.action, page);
-    const { count, from, isFollowing } = call.action;
-    this.#room = count ?? (from !== null && isFollowing ? Number.POSITIVE_INFINITY : COUNT_DEFAULT);
+    const { count, range, isFollowing } = call.action;
+    this.#room =
+      count ?? (range.from !== undefined && (isFollowing || range.until !== undefined) ? Number.POSITIVE_INFINITY : COUNT_DEFAULT);
   }
 
   async run(): Promise<void> {
-    const { from, isFollowing } = this.#call.action;
-    if (from === null) await this.#showLast();
-    else await this.#show(await this.#spansFrom(from));
-    if (from === null) this.#room = Number.POSITIVE_INFINITY; // It was for those that were there.
+    const { range, isFollowing } = this.#call.action;
+    const spans = await spansOf(this.#call.node, this.#page, range);
+    if (range.from === undefined) await this.#showLast(spans);
+    else await this.#show(spans);
+    if (range.from === undefined) this.#room = Number.POSITIVE_INFINITY; // It was for those that were there.
     if (isFollowing) await this.#follow();
   }
 
-  async #showLast(): Promise<void> {
+  async #showLast(spans: readonly Span[]): Promise<void> {
     const count = this.#room;
     const last: StreamRecord[] = [];
-    for (const row of this.#rows) if (row.start < row.end && count > 0) last.push(...(await this.#lastOf(row, count)));
-    for (const { partition, end } of this.#rows) this.#next.set(partition, end);
+    for (const span of spans) if (span.next < span.end && count > 0) last.push(...(await this.#lastOf(span, count)));
+    for (const { partition, end } of spans) this.#next.set(partition, end);
     last.sort((a, b) => a.timestampMs - b.timestampMs || a.partition - b.partition || a.offset - b.offset);
     await this.#print(last.slice(Math.max(0, last.length - count)));
   }
 
-  /** Offsets may have gaps: then it looks further back. */
-  async #lastOf({ partition, start, end }: PartitionRow, count: number): Promise<StreamRecord[]> {
-    for (let back = count; ; back *= 4) {
+  /** It looks further back while offsets have gaps, or records are not wanted. */
+  async #lastOf({ partition, next: start, end }: Span, count: number): Promise<StreamRecord[]> {
+    const { signal } = this.#call.terminal;
+    let last: StreamRecord[] = [];
+    for (let back = count, to = end; last.length < count && to > start && !signal.aborted; back *= 4) {
       const from = Math.max(start, end - back);
-      const found: StreamRecord[] = [];
-      for await (const records of this.#read([{ partition, next: from, end }])) {
-        found.push(...records);
-        if (found.length > count) found.splice(0, found.length - count);
+      let found: StreamRecord[] = [];
+      for await (const records of this.#read([{ partition, next: from, end: to }])) {
+        if (signal.aborted) break;
+        found = found.concat(records).slice(-count);
       }
-      if (found.length >= count || from === start || this.#call.terminal.signal.aborted) return found;
+      last = found.concat(last).slice(-count);
+      to = from;
     }
-  }
-
-  async #spansFrom(from: TailStart): Promise<Span[]> {
-    const places = await this.#placesOf(from);
-    return this.#rows.map(({ partition, start, end }) => {
-      return { partition, next: Math.max(start, places?.get(partition) ?? (from.kind === 'earliest' ? start : end)), end };
-    });
-  }
-
-  /** Null where the place is not of the partition but of its bounds. */
-  async #placesOf(from: TailStart): Promise<ReadonlyMap<number, number> | null> {
-    if (from.kind === 'earliest' || from.kind === 'latest') return null;
-    if (from.kind === 'offset') return new Map(this.#rows.map(({ partition }) => [partition, from.offset]));
-    const timestampMs = from.kind === 'time' ? from.timestampMs : Date.now() - from.ms;
-    const { name, tenant, id } = this.#page.definition;
-    const answer = await this.#call.node.put(STREAM_SEEK, { name, tenant, id, timestampMs });
-    return new Map(answer.places);
+    return last;
   }
 
   /** Prints what is in the spans, as far as there is room. @returns false if there was nothing. */
@@ -125,7 +103,7 @@ class Tail {
     let isAny = false;
     for (const { partition, next } of spans) this.#next.set(partition, next);
     for await (const records of this.#read(spans)) {
-      isAny = true;
+      isAny ||= records.length > 0;
       await this.#print(records.slice(0, this.#room));
       this.#room -= Math.min(this.#room, records.length);
       if (this.#room <= 0 || this.#call.terminal.signal.aborted) break;
@@ -141,9 +119,8 @@ class Tail {
       if (page.definition.id !== this.#page.definition.id)
         throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted and created again)`);
       // A partition that is new begins to be followed where it begins.
-      const spans = rowsOf(action, page).map(
-        ({ partition, start, end }): Span => ({ partition, next: this.#next.get(partition) ?? start, end }),
-      );
+      const whole = await spansOf(node, page, { ...action.range, from: { kind: 'earliest' } });
+      const spans = whole.map((span): Span => ({ ...span, next: this.#next.get(span.partition) ?? span.next }));
       const behind = spans.filter(({ next, end }) => next < end);
       if (behind.length === 0 || !(await this.#show(behind))) await pause(FOLLOW_MS, terminal.signal);
     }
@@ -166,22 +143,4 @@ class Tail {
       await terminal.out(shown.map(form === 'json' ? jsonLine : textLine).join(''));
     }
   }
-}
-
-function rowsOf({ partition, name }: TailAction, { partitions, definition }: StreamPage): readonly PartitionRow[] {
-  if (partition === null) return partitions;
-  if (partition >= definition.partitions)
-    throw new BrokerError('RMQ-1023', `(partition ${partition} of stream "${name}", which has ${definition.partitions})`);
-  return partitions.filter((row) => row.partition === partition);
-}
-
-export function tailStart(text: string): TailStart {
-  if (text === 'earliest' || text === 'latest') return { kind: text };
-  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
-  refuseAmbiguousDuration(text);
-  const ms = parseDuration(text);
-  if (ms !== null) return { kind: 'ago', ms };
-  const timestampMs = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(timestampMs)) throw new InvalidArgumentError('Must be an offset, a time, a duration, earliest or latest.');
-  return { kind: 'time', timestampMs };
 }

@@ -40,9 +40,20 @@ export const END_REPLAY: RequestKind<number, never> = { name: 'end-replay', when
 /** A partition, and of which topics its records are. */
 export interface ReplayLog {
   readonly log: PartitionLog;
+  readonly tenant: string;
+  /** False if only producers write to it, and its stream has no topic filter. */
+  readonly isForDevices: boolean;
   /** @param named by the record, if that is a topic name. @returns null if it is no message. */
   readonly topicOf: (named: string | null) => string | null;
 }
 
-/** Those of this shard that may have records for a filter of a tenant. */
-export type ReplayLogs = (tenant: string, filter: string) => readonly ReplayLog[];
+/** The partitions of this shard that a replay may read. */
+export interface ReplayLogs {
+  /** It changes whenever streams do, or a partition is opened or gets its first producer. */
+  readonly version: number;
+  /** Those that may have records for a filter of a tenant. */
+  matching(tenant: string, filter: string): readonly ReplayLog[];
+  /** Gives one item for each partition of the shard, which is null if replays do not read it. Turns may pass between two items. */
+  each(): Iterable<ReplayLog | null>;
+  find(key: PartitionKey): ReplayLog | null;
+}

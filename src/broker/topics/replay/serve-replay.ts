@@ -1,244 +1,258 @@
 import { matchesFilter } from '../../../base/filter-match.js';
+import { runTask, type Task, wait } from '../../../base/task.js';
 import { eachRecord } from '../../../journal/batch/each-record.js';
+import { CODEC } from '../../../journal/batch/layout.js';
 import { streamOf } from '../../../journal/partition-key.js';
-import type { Offset, PartitionKey, PartitionLog, RecordBatch } from '../../../journal/ports.js';
+import type { Offset, PartitionKey, RecordBatch } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
-import { FrameSink } from '../../../wire/frame/frame-sink.js';
-import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { Call, Front } from '../../core/peers/ports.js';
 import { readLater } from '../../core/read-later.js';
+import { isTurnSpent } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
-import { isLogOnly } from '../intake/log-only.js';
-import { isTooLong, messageOf, replayProperties, topicOf } from '../messages/record.js';
-import { isReservedTopic } from '../names/topic-syntax.js';
-import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayLog, type ReplayLogs, type ReplayRequest } from './ports.js';
+import { isTooLong, messageOf, replayProperties } from '../messages/record.js';
+import { CaughtUpReplays, type WaitingReplay } from './caught-up.js';
+import { LastValues, SAVED_OFFSETS_MIN } from './last-values.js';
+import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayLog, type ReplayLogs, type ReplayPlaces, type ReplayRequest } from './ports.js';
+import { isCertain, type ScanBudget, type ScanPlace, scanMessages, topicOfMessage } from './scan-messages.js';
 
 /*
   The leader's side of a replay: it reads its partitions from the places on, piece by piece, each in a turn of its own. It answers when it has found
-  something; when it is at the end it waits for the next commit. What it keeps is the question.
+  something; when it is at the end it waits for a message that matches. What it keeps is the question.
 */
 
 /** A request that is not answered yet. */
 interface OpenReplay {
   readonly call: Call<Replayed>;
   readonly question: ReplayRequest;
-  readonly places: Map<PartitionKey, Offset>;
-  /** For `latest`: the last record of each topic, oldest first. */
-  readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
-  /** For `chosen`: what each of the places that were read so far had. */
-  readonly chosen: Pick<Replayed, 'frames' | 'streamIds'>[];
-  /** It is at the end, and goes on after a commit. */
-  isAtEnd: boolean;
+  /** Set while it is at the end of its logs. */
+  waiting: WaitingReplay | null;
 }
 
 /** Of one piece. */
-const SCAN_BYTES = 256 * 1024;
+const SCAN_BYTES = 512 * 1024;
 const FRAMES_BYTES = 128 * 1024;
 const FRAMES_MAX = 512;
-/** Topics of which a search for the last records remembers where they are. */
+/** The last values that one answer names. */
 const TOPICS_MAX = 50_000;
-
-const frames = new FrameSink();
-/** The stream of each of the frames. */
-const streamIds: number[] = [];
+/** The open requests that a tick checks for a front that has died. */
+const CHECKS_PER_TICK = 1024;
 
 const NOTHING_REPLAYED: Replayed = { places: [], frames: new Uint8Array(0), streamIds: [], latest: [] };
 
 /** Serves replays from the groups that this shard leads. */
 export class ReplayServer {
   readonly #context: ShardContext;
-  readonly #logsOf: ReplayLogs;
+  readonly #logs: ReplayLogs;
+  readonly #caughtUp: CaughtUpReplays;
+  readonly #lastValues: LastValues;
   /** The open replays, keyed by front and id. */
   readonly #open = new Map<string, OpenReplay>();
+  #unchecked: Iterator<[string, OpenReplay], undefined> = this.#open.entries();
+  /** The version of the logs that the waiting replays know. */
+  #version = 0;
 
-  constructor(context: ShardContext, logsOf: ReplayLogs) {
+  constructor(context: ShardContext, logs: ReplayLogs, savedOffsetsMin: number = SAVED_OFFSETS_MIN) {
+    const seed = context.random.below(2 ** 31);
     this.#context = context;
-    this.#logsOf = logsOf;
+    this.#logs = logs;
+    this.#caughtUp = new CaughtUpReplays(context, seed);
+    this.#lastValues = new LastValues(context, { logs, limits: () => context.limits, seed, savedOffsetsMin });
+    context.extensions.push({ onTick: () => this.#onTick(), endTurn: () => false });
     context.peers.serve(READ_REPLAY, (question, call) => {
-      const places = new Map(question.wants === 'chosen' ? [] : question.places);
-      const open: OpenReplay = { call, question, places, latest: new Map(), chosen: [], isAtEnd: false };
-      this.#open.set(keyOf(call.from, question.id), open);
-      context.later(() => this.#serve(open));
+      const key = keyOf(call.from, question.id);
+      const open: OpenReplay = { call, question, waiting: null };
+      this.#forget(key);
+      this.#open.set(key, open);
+      context.later(() => this.#run(key, open));
     });
-    context.peers.serve(END_REPLAY, (id, { from }) => {
-      const open = this.#open.get(keyOf(from, id));
-      if (open !== undefined) this.#answer(open, NOTHING_REPLAYED);
-    });
+    context.peers.serve(END_REPLAY, (id, { from }) => this.#forget(keyOf(from, id))?.call.answer(NOTHING_REPLAYED));
   }
 
-  /** There may be more for those that wait at the end. Those whose front has died are forgotten here too. */
   onCommitted(): void {
-    if (this.#open.size === 0) return;
-    for (const [key, open] of this.#open) {
-      if (!open.call.isOpen) this.#open.delete(key);
-      else if (open.isAtEnd) this.#context.later(() => this.#serve(open));
-      open.isAtEnd = false;
+    if (this.#caughtUp.isEmpty) return;
+    this.#noticeNewLogs();
+    this.#caughtUp.onCommitted();
+  }
+
+  #onTick(): void {
+    this.#lastValues.onTick();
+    this.onCommitted();
+    for (let checks = Math.min(CHECKS_PER_TICK, this.#open.size); checks > 0; checks -= 1) {
+      const { done, value } = this.#unchecked.next();
+      if (done === true) this.#unchecked = this.#open.entries();
+      else if (!value[1].call.isOpen) this.#forget(value[0]);
     }
   }
 
-  #serve(open: OpenReplay): void {
-    const context = this.#context;
-    const { call, question } = open;
-    if (!call.isOpen) return;
-    const logs = this.#logsOf(question.tenant, question.filter).filter(({ log }) => question.groups.includes(log.group.id));
-    const outcome = unlessBusy(() => (question.wants === 'chosen' ? readChosen(context, logs, open) : scan(context, logs, open)), 'busy');
-    const isAtEnd = outcome === 'end';
-    if (question.wants === 'all' ? frames.length > 0 : isAtEnd) {
-      const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
-      this.#answer(open, { places: [...open.places], frames: frames.cut(), streamIds: [...streamIds], latest });
-    } else if (isAtEnd) open.isAtEnd = true;
-    else if (outcome === 'busy') readLater(context, () => this.#serve(open));
-    else context.later(() => this.#serve(open));
+  /** A replay that waits would miss the records of a new partition. */
+  #noticeNewLogs(): void {
+    const { version } = this.#logs;
+    if (version !== this.#version) this.#caughtUp.wakeAll();
+    this.#version = version;
   }
 
-  #answer({ call, question }: OpenReplay, answer: Replayed): void {
-    this.#open.delete(keyOf(call.from, question.id));
-    call.answer(answer);
+  #forget(key: string): OpenReplay | undefined {
+    const open = this.#open.get(key);
+    this.#open.delete(key);
+    if (open?.waiting) this.#caughtUp.delete(open.waiting);
+    return open;
+  }
+
+  #run(key: string, open: OpenReplay): void {
+    const { call, question } = open;
+    const isWanted = (): boolean => call.isOpen && this.#open.get(key) === open;
+    const { wants } = question;
+    const task = wants === 'all' ? this.#readOn(open) : wants === 'latest' ? this.#findLatest(question) : this.#readChosen(question);
+    function* whileWanted(): Task<Replayed | null> {
+      while (isWanted()) {
+        const step = task.next();
+        if (step.done === true) return step.value;
+        yield step.value;
+      }
+      return null;
+    }
+    runTask(this.#context, whileWanted(), undefined, (answer) => {
+      if (answer !== null) this.#forget(key)?.call.answer(answer);
+    });
+  }
+
+  #sourcesOf({ tenant, filter, groups }: ReplayRequest): ReplayLog[] {
+    return this.#logs.matching(tenant, filter).filter(({ log }) => groups.includes(log.group.id));
+  }
+
+  *#readOn(open: OpenReplay): Task<Replayed> {
+    const context = this.#context;
+    const { question } = open;
+    const places = new Map(question.places.map(([key, next]) => [key, { next }]));
+    const found = new FoundMessages(context, question);
+    for (;;) {
+      const sources = this.#sourcesOf(question);
+      const outcome = unlessBusy(() => scan(context, sources, places, found), 'busy');
+      if (found.count > 0) return found.answer([...places].map(([key, { next }]) => [key, next]));
+      if (outcome === 'busy') yield* wait((resume) => readLater(context, resume));
+      else if (outcome === 'more') yield;
+      else
+        yield* wait((resume) => {
+          this.#noticeNewLogs();
+          open.waiting = { tenant: question.tenant, filter: question.filter, sources, places, wake: () => context.later(resume) };
+          this.#caughtUp.add(open.waiting);
+        });
+    }
+  }
+
+  *#findLatest(question: ReplayRequest): Task<Replayed> {
+    const latest = new Map<string, { readonly place: ReplayPlaces[number]; readonly timestampMs: number }>();
+    const places: [PartitionKey, Offset][] = [];
+    for (const source of this.#sourcesOf(question)) {
+      const { key } = source.log;
+      const next = yield* this.#lastValues.find(source, question.filter, ({ topic, offset, timestampMs }) => {
+        // A topic is in several partitions if its stream has grown, or its filter has moved to another stream.
+        const known = latest.get(topic);
+        if (known === undefined ? latest.size < TOPICS_MAX : known.timestampMs <= timestampMs)
+          latest.set(topic, { place: [key, offset], timestampMs });
+      });
+      places.push([key, next]);
+      if (isTurnSpent(this.#context)) yield;
+    }
+    const sorted = Array.from(latest.values(), ({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
+    return { ...NOTHING_REPLAYED, places, latest: sorted };
+  }
+
+  /** Collects the records at the places, as far as they still exist. Each batch is read once. */
+  *#readChosen(question: ReplayRequest): Task<Replayed> {
+    const context = this.#context;
+    const { places } = question;
+    const sources = new Map(this.#sourcesOf(question).map((source) => [source.log.key, source]));
+    const found = new FoundMessages(context, question);
+    let bytes = 0;
+    for (let at = 0; at < places.length;) {
+      const [key, offset] = places[at];
+      const source = sources.get(key);
+      let end = at + 1;
+      const take = (batch: RecordBatch): boolean => {
+        if (source === undefined || !isCertain(source.log, batch)) return false;
+        while (places[end]?.[0] === key && places[end][1] <= batch.lastOffset) end += 1;
+        const offsets = new Set(places.slice(at, end).map(([, wanted]) => wanted));
+        eachRecord(batch, () => {
+          const topic = offsets.has(batch.offset) ? topicOfMessage(source, batch) : null;
+          if (topic !== null) found.add(key, topic, batch);
+          return batch.offset < places[end - 1][1];
+        });
+        bytes += batch.codec === CODEC.none ? batch.byteLength : batch.recordsBytes.length;
+        return false;
+      };
+      if (unlessBusy(() => source?.log.read(offset, 1, take), 'busy') === 'busy') yield* wait((resume) => readLater(context, resume));
+      else at = end;
+      if (bytes < SCAN_BYTES) continue;
+      bytes = 0;
+      yield;
+    }
+    return found.answer([]);
   }
 }
 
-/** Reads on and collects in `frames`. @throws StoreError busy; `places` is then right after what was collected. */
-function scan(context: ShardContext, sources: readonly ReplayLog[], { question, places, latest }: OpenReplay): 'end' | 'more' {
-  const piece = new Piece(context, question, question.wants === 'latest' ? latest : null);
+/** Reads one piece. @throws StoreError busy; the places are then right after what was found. */
+function scan(
+  context: ShardContext,
+  sources: readonly ReplayLog[],
+  places: Map<PartitionKey, ScanPlace>,
+  found: FoundMessages,
+): 'end' | 'more' {
+  const budget: ScanBudget = { bytes: SCAN_BYTES };
   for (const source of sources) {
     const { log } = source;
-    if (piece.isFull) return 'more';
-    const start = Math.max(places.get(log.key) ?? log.offsetForTimestamp(question.fromMs)?.offset ?? log.stableEnd, log.logStart);
-    piece.read(source, start, places);
-    if ((places.get(log.key) ?? 0) < log.stableEnd) return 'more';
+    const place = places.getOrInsertComputed(log.key, () => ({ next: log.offsetForTimestamp(found.fromMs)?.offset ?? log.stableEnd }));
+    const take = (topic: string, record: RecordBatch): boolean => {
+      found.add(log.key, topic, record);
+      return !found.isFull;
+    };
+    if (!scanMessages(context, source, place, budget, take) || found.isFull) return 'more';
   }
   return 'end';
 }
 
-/** Collects the records at the places, as far as they still exist. @throws StoreError busy; the next call goes on there. */
-function readChosen(context: ShardContext, logs: readonly ReplayLog[], { question, chosen }: OpenReplay): 'end' {
-  const piece = new Piece(context, question, null);
-  const sources = new Map(logs.map((source) => [source.log.key, source]));
-  for (const [key, offset] of question.places.slice(chosen.length)) {
-    const source = sources.get(key);
-    if (source !== undefined && offset >= source.log.logStart) piece.readOne(source, offset);
-    chosen.push({ frames: new Uint8Array(frames.cut()), streamIds: streamIds.splice(0) });
-  }
-  for (const one of chosen) {
-    frames.add(one.frames);
-    streamIds.push(...one.streamIds);
-  }
-  return 'end';
-}
-
-/** What one turn reads. */
-class Piece {
+/** The frames of one answer. */
+class FoundMessages {
   readonly #context: ShardContext;
   readonly #question: ReplayRequest;
+  readonly #frames: Uint8Array[] = [];
+  /** The stream of each of the frames. */
+  readonly #streamIds: number[] = [];
   #bytes = 0;
-  #count = 0;
 
-  readonly #latest: OpenReplay['latest'] | null;
-
-  /** @param latest if given, nothing is collected but where the last record of each topic is. */
-  constructor(context: ShardContext, question: ReplayRequest, latest: OpenReplay['latest'] | null) {
+  constructor(context: ShardContext, question: ReplayRequest) {
     this.#context = context;
-    this.#latest = latest;
     this.#question = question;
-    frames.length = 0;
-    streamIds.length = 0;
+  }
+
+  get fromMs(): number {
+    return this.#question.fromMs;
+  }
+
+  get count(): number {
+    return this.#frames.length;
   }
 
   get isFull(): boolean {
-    return this.#bytes >= SCAN_BYTES || this.#count >= FRAMES_MAX || frames.length >= FRAMES_BYTES;
+    return this.count >= FRAMES_MAX || this.#bytes >= FRAMES_BYTES;
   }
 
-  /** Notes in `places` where the log goes on, after each batch: the next one may be in a segment that cannot be opened now. */
-  read(source: ReplayLog, start: Offset, places: OpenReplay['places']): void {
-    const { log } = source;
-    const end = log.stableEnd;
-    places.set(log.key, start);
-    if (start >= end) return;
-    let next = start;
-    let hasBatch = false;
-    const status = log.read(start, SCAN_BYTES - this.#bytes, (batch) => {
-      if (batch.baseOffset >= end) return false;
-      hasBatch = true;
-      this.#bytes += batch.byteLength;
-      let isWhole = true;
-      if (isCertain(log, batch))
-        eachRecord(batch, () => {
-          if (batch.offset < next) return true;
-          isWhole = !this.isFull || this.#count === 0;
-          if (!isWhole) return false;
-          next = batch.offset + 1;
-          this.#take(source, batch);
-          return true;
-        });
-      if (isWhole) next = Math.max(next, batch.lastOffset + 1);
-      places.set(log.key, next);
-      return isWhole && !this.isFull;
-    });
-    // Without a batch, compaction has removed everything up to the end.
-    if (status !== 'ok' || !hasBatch) places.set(log.key, end);
-    if (status === 'ok') return;
-    this.#context.log.warn('replay.gap', 'records cannot be read and are left out of a replay', {
-      partition: log.key,
-      offset: next,
-      status,
-    });
-  }
-
-  readOne(source: ReplayLog, offset: Offset): void {
-    const { log } = source;
-    log.read(offset, 1, (batch) => {
-      if (isCertain(log, batch))
-        eachRecord(batch, () => {
-          if (batch.offset === offset) this.#take(source, batch);
-          return batch.offset < offset;
-        });
-      return false;
-    });
-  }
-
-  #take(source: ReplayLog, batch: RecordBatch): void {
-    const { log } = source;
+  /** Takes the record if the replay wants it. */
+  add(key: PartitionKey, topic: string, record: RecordBatch): void {
     const { nowMs, limits } = this.#context;
     const { filter, sinceMs, fromMs } = this.#question;
-    if (batch.timestamp < fromMs || isLogOnly(batch) || isTooLong(batch, limits.packetBytesMax)) return;
-    const name = source.topicOf(nameOf(topicOf(batch)));
-    if (name === null || !matchesFilter(filter, name)) return;
-    const message = messageOf(batch, nowMs, replayProperties(log.key, batch), Buffer.from(name));
+    if (record.timestamp < fromMs || !matchesFilter(filter, topic) || isTooLong(record, limits.packetBytesMax)) return;
+    const message = messageOf(record, nowMs, replayProperties(key, record), Buffer.from(topic));
     if (message === null || (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs)) return;
     const { frame } = message;
-    if (this.#latest !== null) {
-      noteLatest(this.#latest, name, [log.key, batch.offset], batch.timestamp);
-      return;
-    }
-    frame[0] = batch.timestamp < sinceMs ? frame[0] | 1 : frame[0] & ~1;
-    frames.add(frame);
-    streamIds.push(streamOf(log.key));
-    this.#count += 1;
+    frame[0] = record.timestamp < sinceMs ? frame[0] | 1 : frame[0] & ~1;
+    this.#frames.push(frame);
+    this.#streamIds.push(streamOf(key));
+    this.#bytes += frame.length;
   }
-}
 
-/** Null: no client could publish to it. */
-function nameOf(topic: Uint8Array | null): string | null {
-  if (topic === null || !isTopicNameBytes(topic, 0, topic.length)) return null;
-  const name = Buffer.from(topic.buffer, topic.byteOffset, topic.length).toString();
-  return isReservedTopic(name) ? null : name;
-}
-
-/** Markers of transactions are no messages, and what was aborted never was one. */
-function isCertain({ transactions }: PartitionLog, batch: RecordBatch): boolean {
-  return !batch.isControl && !transactions.isAborted(batch);
-}
-
-/** Of more topics than it may remember, those are left out that nothing was heard of longest. */
-function noteLatest(latest: OpenReplay['latest'], topic: string, place: readonly [PartitionKey, Offset], timestampMs: number): void {
-  const known = latest.get(topic);
-  if (known !== undefined && known.place[0] !== place[0] && known.timestampMs > timestampMs) return;
-  latest.delete(topic);
-  latest.set(topic, { place, timestampMs });
-  if (latest.size <= TOPICS_MAX) return;
-  for (const oldest of latest.keys()) {
-    latest.delete(oldest);
-    return;
+  answer(places: ReplayPlaces): Replayed {
+    return { places, frames: Buffer.concat(this.#frames), streamIds: this.#streamIds, latest: [] };
   }
 }
 

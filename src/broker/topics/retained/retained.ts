@@ -2,12 +2,11 @@ import { assert } from '../../../base/assert.js';
 import { matchesFilter } from '../../../base/filter-match.js';
 import { tenantOf } from '../../../base/tenant-names.js';
 import type { StoredMessage } from '../../core/model.js';
-import { levelHash } from '../routes/level-hash.js';
-import { LevelTree, levelEnd, NO_NODE, PLUS, POUND, ROOT } from '../routes/level-tree.js';
+import { LevelTree, NO_NODE, ROOT } from '../routes/level-tree.js';
+import { matchingNodes } from '../routes/matching-nodes.js';
 import { type BorrowedMessage, PackedMessages } from './packed-messages.js';
 import { RetainedUsage } from './retained-usage.js';
 
-const DOLLAR = 0x24;
 /** A topic may have 65,536 levels, each of them a node that takes more memory than the level has bytes: few filters can tell so many apart. */
 const LEVELS_MAX = 256;
 /** Nodes looked at per tick. A million topics are swept in 25 s at ten ticks per second, a tick costs well under a millisecond. */
@@ -45,7 +44,6 @@ export class RetainedStore {
   readonly #tree: LevelTree<string>;
   readonly #messages = new PackedMessages();
   readonly #topicAt = (node: number): string => this.#tree.valueOf(node) ?? '';
-  readonly #levelsMax: number;
   #limits: RetainedLimits;
   /** Looks up the limits of a topic's tenant. */
   readonly limitsOf: (topic: string) => RetainedLimits | null;
@@ -61,8 +59,6 @@ export class RetainedStore {
   #purgeAt: number = ROOT + 1;
   /** When a message last found the store full, and caused a sweep. */
   #sweptForRoomAtMs = 0;
-  /** Of the search under way. */
-  #nodesLeft = 0;
   /** Where the sweep goes on, a node number. */
   #sweepAt: number = ROOT + 1;
 
@@ -83,7 +79,6 @@ export class RetainedStore {
     this.#limits = limits;
     this.limitsOf = limitsOf;
     this.#tree = new LevelTree<string>(seed, levelsMax);
-    this.#levelsMax = levelsMax;
     this.#usage = usage;
     this.#ownUsage = new RetainedUsage(usage);
   }
@@ -267,10 +262,10 @@ export class RetainedStore {
       if (message !== undefined) into.push(message);
       return 0;
     }
-    const nodes: number[] = [];
     // Few: by the branches of the tree. Many: node by node, which can be interrupted whatever happens to the tree.
-    const isComplete = from === 0 && !this.#isDeep(filter) && this.#matchWithin(filter, nowMs, nodes, limits.messages);
-    const next = isComplete ? 0 : this.#scan(filter, Math.max(from, ROOT + 1), nowMs, limits, nodes);
+    const matching = from === 0 ? matchingNodes(this.#tree, filter, limits.messages) : null;
+    const nodes = matching?.filter((node) => this.#isReadable(node, nowMs)) ?? [];
+    const next = matching !== null ? 0 : this.#scan(filter, Math.max(from, ROOT + 1), nowMs, limits, nodes);
     this.#messages.read(nodes, this.#topicAt, into);
     return next;
   }
@@ -279,7 +274,6 @@ export class RetainedStore {
   #scan(filter: string, from: number, nowMs: number, limits: PageLimits, nodes: number[]): number {
     const tree = this.#tree;
     const end = Math.min(tree.nodeLimit, from + limits.nodes);
-    nodes.length = 0;
     let bytes = 0;
     let node = from;
     for (; node < end && nodes.length < limits.messages && bytes < limits.bytes; node += 1) {
@@ -290,48 +284,6 @@ export class RetainedStore {
       bytes += this.#messages.lengthOf(node);
     }
     return node < tree.nodeLimit ? node : 0;
-  }
-
-  /** Whether it has levels that the tree does not tell apart. */
-  #isDeep(filter: string): boolean {
-    let levels = 1;
-    for (let at = filter.indexOf('/'); at >= 0 && levels < this.#levelsMax; at = filter.indexOf('/', at + 1)) levels += 1;
-    return levels >= this.#levelsMax;
-  }
-
-  /** @param nodesMax looked at. @returns false if they did not suffice. */
-  #matchWithin(filter: string, nowMs: number, into: number[], nodesMax: number): boolean {
-    const tree = this.#tree;
-    this.#nodesLeft = nodesMax;
-    // All branches that fit so far, level by level: no recursion however deep the topics are.
-    let frontier: number[] = [ROOT];
-    let start = 0;
-    for (;;) {
-      const end = levelEnd(filter, start);
-      const isSingle = end === start + 1;
-      if (isSingle && filter.charCodeAt(start) === POUND) {
-        for (const node of frontier) this.#collectFrom(node, nowMs, into);
-        return this.#nodesLeft >= 0;
-      }
-      const next: number[] = [];
-      if (isSingle && filter.charCodeAt(start) === PLUS) {
-        for (const node of frontier) this.#appendChildren(node, next);
-      } else {
-        const hash = levelHash(filter, start, end, tree.seed);
-        for (const node of frontier) {
-          const child = tree.child(node, filter, start, end, hash);
-          if (child === NO_NODE) continue;
-          next.push(child);
-          this.#nodesLeft -= 1;
-        }
-      }
-      frontier = next;
-      if (this.#nodesLeft < 0) return false;
-      if (end === filter.length || frontier.length === 0) break;
-      start = end + 1;
-    }
-    for (const node of frontier) this.#collect(node, nowMs, into);
-    return this.#nodesLeft >= 0;
   }
 
   /** Drops expired messages among the next few thousand nodes: bounded work, called on every tick. */
@@ -348,36 +300,6 @@ export class RetainedStore {
       }
       this.#sweepAt += 1;
     }
-  }
-
-  #appendChildren(parent: number, into: number[]): void {
-    const tree = this.#tree;
-    for (let child = tree.firstChildOf(parent); child !== NO_NODE; child = tree.nextSiblingOf(child)) {
-      if (parent === ROOT && tree.firstUnitOf(child) === DOLLAR) continue; // MQTT-4.7.2-1.
-      into.push(child);
-      this.#nodesLeft -= 1;
-      if (this.#nodesLeft < 0) return;
-    }
-  }
-
-  /** The node and everything below: what '#' means, the parent level included. */
-  #collectFrom(top: number, nowMs: number, into: number[]): void {
-    if (top !== ROOT) {
-      this.#collect(top, nowMs, into);
-      for (const node of this.#tree.nodesBelow(top)) {
-        this.#nodesLeft -= 1;
-        if (this.#nodesLeft < 0) return;
-        this.#collect(node, nowMs, into);
-      }
-      return;
-    }
-    const children: number[] = [];
-    this.#appendChildren(ROOT, children);
-    for (const child of children) this.#collectFrom(child, nowMs, into);
-  }
-
-  #collect(node: number, nowMs: number, into: number[]): void {
-    if (this.#isReadable(node, nowMs)) into.push(node);
   }
 }
 

@@ -35,7 +35,7 @@ const NODES_INITIAL = 16;
 
 export class LevelTree<V> {
   readonly seed: number;
-  readonly #depthMax: number;
+  readonly depthMax: number;
   #parents: Int32Array = new Int32Array(NODES_INITIAL);
   #hashes: Int32Array = new Int32Array(NODES_INITIAL);
   #firstChild: Int32Array = new Int32Array(NODES_INITIAL);
@@ -57,7 +57,7 @@ export class LevelTree<V> {
   /** @param depthMax what a name has behind so many levels less one is one level: a name of 65,535 slashes need not be as many nodes. */
   constructor(seed: number, depthMax: number = Number.POSITIVE_INFINITY) {
     this.seed = seed;
-    this.#depthMax = depthMax;
+    this.depthMax = depthMax;
     this.#reset();
   }
 
@@ -146,7 +146,7 @@ export class LevelTree<V> {
     let node = ROOT;
     let start = 0;
     for (let depth = 1; ; depth += 1) {
-      const end = depth === this.#depthMax ? name.length : levelEnd(name, start);
+      const end = depth === this.depthMax ? name.length : levelEnd(name, start);
       node = this.child(node, name, start, end, levelHash(name, start, end, this.seed));
       if (node === NO_NODE || end === name.length) return node;
       start = end + 1;
@@ -164,7 +164,7 @@ export class LevelTree<V> {
     let node = ROOT;
     let start = 0;
     for (let depth = 1; ; depth += 1) {
-      const end = depth === this.#depthMax ? name.length : levelEnd(name, start);
+      const end = depth === this.depthMax ? name.length : levelEnd(name, start);
       const hash = levelHash(name, start, end, this.seed);
       const child = this.child(node, name, start, end, hash);
       node = child === NO_NODE ? this.#append(node, name, start, end, hash) : child;

@@ -16,7 +16,7 @@ export async function answerAsShard(parts: ShardParts, turns: Turns, question: S
   const query = findQuery(question);
   if (query === null) return { fault: 'its node runs a version that does not know this request' };
   const { journal, engine, amqp, links, clock, directory } = parts;
-  const { context, reader } = engine;
+  const { context, reader, replayLogs } = engine;
   const inTurn = (work: () => void): void => turns.run(work);
   const run = (): unknown => {
     if (question.kind === 'mqtt') return new Promise((resolve) => inTurn(() => resolve(query.run(context))));
@@ -27,6 +27,7 @@ export async function answerAsShard(parts: ShardParts, turns: Turns, question: S
         journal,
         context,
         reader,
+        replayLogs,
         directory,
         inTurn,
       } satisfies AskedShard);

@@ -22,13 +22,13 @@ function countStreams({ journal }: AskedShard, { streams }: { readonly streams: 
 }
 
 function totalsOf(journal: ShardJournal): StreamCounts[] {
-  const totals = new Map<StreamId, { -readonly [Field in keyof StreamCounts]: StreamCounts[Field] }>();
+  const totals = new Map<StreamId, Record<keyof StreamCounts, number>>();
   for (const group of journal.groups)
-    for (const { key, records, bytes, highWatermark } of group.partitions()) {
+    for (const { key, records, bytes, savedBytes, highWatermark } of group.partitions()) {
       const stream = streamOf(key);
       let total = totals.get(stream);
       if (total === undefined) {
-        total = { stream, records: 0, bytes: 0, appended: 0, copyBytes: 0 };
+        total = { stream, records: 0, bytes: 0, appended: 0, copyBytes: 0, savedBytes: 0 };
         totals.set(stream, total);
       }
       if (isOfCopies(partitionOf(key))) {
@@ -37,6 +37,7 @@ function totalsOf(journal: ShardJournal): StreamCounts[] {
       }
       total.records += records;
       total.bytes += bytes;
+      total.savedBytes += savedBytes;
       total.appended += highWatermark;
     }
   return [...totals.values()];

@@ -49,7 +49,7 @@ import type { ShardHandOver, ShardNotice } from './orders.js';
 import { Origins } from './origins.js';
 import { connectOtherLanes } from './other-lanes.js';
 import type { ShardPlatform } from './platform.js';
-import { replayLogs } from './replay-logs.js';
+import { ShardReplayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
 import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
@@ -263,7 +263,8 @@ function openEngine(
     accessEvents,
     originOf: (connection) => origins.of(connection),
     delayed,
-    replayLogs: replayLogs(journal, resolver),
+    replayLogs: new ShardReplayLogs(journal, resolver),
+    savedOffsetsMin: platform.savedOffsetsMin,
     resolver,
     registry: streamRegistry(parts.streamRequests, catalogue, () => handOver.settings.journal),
     checkers: payloadCheckersOf(catalogue.reader, clock),

@@ -39,6 +39,8 @@ export interface ShardPlatform {
   readonly loadPauseMs?: number | undefined;
   /** See `BrokerParts.pauseRules`. */
   readonly pauseRules?: PauseRules | undefined;
+  /** See `BrokerParts.savedOffsetsMin`. */
+  readonly savedOffsetsMin?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   readonly chooseTimeSlice: typeof chooseTimeSlice;
   openArrivals(anchor: ClockAnchor): ArrivalClock;

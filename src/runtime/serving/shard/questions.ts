@@ -1,6 +1,7 @@
 import type { CommittedReader } from '../../../broker/streams/committed-reader.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
 import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
+import type { ReplayLogs } from '../../../broker/topics/replay/ports.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../../journal/ports.js';
 import type { ShardJournal } from '../../../journal/shard-journal.js';
 import type { OperatorReply } from '../../../protocols/amqp/operator/ports.js';
@@ -33,6 +34,7 @@ export interface AskedShard {
   readonly journal: ShardJournal;
   readonly context: ShardContext;
   readonly reader: CommittedReader;
+  readonly replayLogs: Pick<ReplayLogs, 'find'>;
   /** Null unless the node is a member of a cluster. */
   readonly directory: ClusterDirectory | null;
   /** Runs work that changes state as a turn of its own. */
@@ -47,6 +49,8 @@ export interface RecordLook {
   readonly key: string;
   /** Only records with this text in their key, headers or value. Empty: any. */
   readonly search: string;
+  /** Only records whose MQTT topic matches this filter. Empty or missing: any. */
+  readonly filter?: string;
   /** Of the key, of the value, and of all headers: what is longer is cut. */
   readonly fieldBytesMax: number;
   /** Of each partition. */
@@ -71,6 +75,8 @@ export interface StreamCounts extends StreamTotals {
   readonly appended: number;
   /** Bytes of the copies that are kept for MQTT sessions (broker/topics/publish/copies.ts). Counted only when all streams are asked for. */
   readonly copyBytes: number;
+  /** What compression saves of the local records. Counted like `copyBytes`, and missing from a node of 0.11. */
+  readonly savedBytes?: number;
 }
 
 /** The records that an open transaction has in one partition. */

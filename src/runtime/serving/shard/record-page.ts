@@ -23,13 +23,14 @@ interface PagesAsk {
 }
 
 /** Reads a page of each partition until about `bytesMax` are read. The first record comes in any case. @throws StoreError busy. */
-async function readPages({ journal, context, reader, inTurn }: AskedShard, ask: PagesAsk): Promise<readonly PartitionPage[]> {
+async function readPages({ journal, context, reader, replayLogs, inTurn }: AskedShard, ask: PagesAsk): Promise<readonly PartitionPage[]> {
   const look = ask.look ?? EVERYTHING;
-  const sieve = look.key === '' && look.search === '' ? null : new RecordSieve(look);
+  const sieve = look.key === '' && look.search === '' && !look.filter ? null : new RecordSieve(look);
   const pages: PartitionPage[] = [];
   let bytesLeft = ask.bytesMax;
   for (const [partition, from, until = Number.POSITIVE_INFINITY] of ask.from) {
     const log = journal.find(partitionKeyOf(ask.stream, partition));
+    const source = look.filter ? replayLogs.find(partitionKeyOf(ask.stream, partition)) : null;
     const records: PageRecord[] = [];
     let status: PartitionPage['status'] = 'ok';
     let next = from;
@@ -42,7 +43,7 @@ async function readPages({ journal, context, reader, inTurn }: AskedShard, ask: 
         if (batch.offset < next) continue;
         next = batch.offset + 1;
         scanned += 1;
-        const record = sieve === null || sieve.isWanted(batch) ? recordOf(batch, look.fieldBytesMax) : null;
+        const record = sieve === null || sieve.isWanted(batch, source) ? recordOf(batch, look.fieldBytesMax) : null;
         bytesLeft -= record?.bytes ?? (batch.valueLength + batch.headersLength) / LOOKS_PER_BYTE;
         if (record !== null) records.push(record.content);
       }

@@ -1,4 +1,8 @@
+import { matchesFilter } from '../../../base/filter-match.js';
+import { plainName } from '../../../base/tenant-names.js';
 import { HEADER } from '../../../broker/topics/messages/header-names.js';
+import type { ReplayLog } from '../../../broker/topics/replay/ports.js';
+import { namedTopicOf } from '../../../broker/topics/replay/scan-messages.js';
 import type { BatchView } from '../../../journal/batch/batch-view.js';
 import { CODEC } from '../../../journal/batch/layout.js';
 import type { RecordLook } from './questions.js';
@@ -13,11 +17,13 @@ const NOTHING: Buffer = Buffer.alloc(0);
 export class RecordSieve {
   readonly #key: Buffer;
   readonly #text: Buffer;
+  readonly #filter: string;
   /** The bytes that were searched, to the end of their batch, and where the text is next. */
   #bytes: Buffer = NOTHING;
   #foundAt = -1;
 
-  constructor({ key, search }: RecordLook) {
+  constructor({ key, search, filter = '' }: RecordLook) {
+    this.#filter = filter;
     this.#key = Buffer.from(key);
     this.#text = Buffer.from(search);
   }
@@ -27,9 +33,19 @@ export class RecordSieve {
     this.#bytes = NOTHING;
   }
 
-  /** The record that the batch is at. */
-  isWanted(batch: BatchView): boolean {
+  /** The record that the batch is at. @param source null for the retained messages, whose keys are routing names. */
+  isWanted(batch: BatchView, source: ReplayLog | null): boolean {
+    if (this.#filter !== '' && !this.#hasTopic(batch, source)) return false;
     return (this.#key.length === 0 || this.#hasKey(batch)) && (this.#text.length === 0 || this.#hasText(batch));
+  }
+
+  #hasTopic(batch: BatchView, source: ReplayLog | null): boolean {
+    const { recordsBytes: bytes, keyOffset, keyLength } = batch;
+    const topic =
+      source === null
+        ? plainName(Buffer.from(bytes.subarray(keyOffset, keyOffset + Math.max(0, keyLength))).toString())
+        : source.topicOf(namedTopicOf(batch));
+    return topic !== null && topic !== '' && matchesFilter(this.#filter, topic);
   }
 
   #hasKey({ recordsBytes: bytes, keyOffset, keyLength }: BatchView): boolean {

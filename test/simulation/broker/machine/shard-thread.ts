@@ -170,6 +170,7 @@ export class ShardThread implements Thread<ShardOrder> {
       loadPauseMs: settings.mqtt.sleep_after === 0 ? LOAD_PAUSE_MS : undefined,
       // Every second thread gathers deliveries after any write to a subscriber.
       pauseRules: actor.scheduler.randomFor(`${actor.name} pauses`).below(2) === 0 ? EAGER_PAUSES : undefined,
+      savedOffsetsMin: 1,
       garbage: { look: () => {} },
       chooseTimeSlice: () => {},
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),

@@ -14,7 +14,7 @@ import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { DECODED_BYTES_MAX, RecordDecoding } from './record-decoding.js';
 import { type Given, Lane, type LaneReader, readBackwards, readForwards } from './record-lanes.js';
 import { placesOf, placesText, startOf } from './record-places.js';
-import { RecordTopics } from './record-topics.js';
+import { checkedFilter, RecordTopics } from './record-topics.js';
 
 /** Of an answer: who searches a long stream hears how far it is. */
 const ANSWER_MS_MAX = 1000;
@@ -25,9 +25,10 @@ async function listRecords(node: AskedNode, ask: RecordsAsk): Promise<RecordPage
   const { definition: stream } = extent;
   const rows = rowsOf(extent, ask.partition);
   const { offsets, isBackwards } = await beginOf(node, extent, ask);
+  const ends = ask.until === '' ? null : await offsetsAt(node, extent, ask, 'until');
   const lanes = rows.map(
     ({ partition, start, end }) =>
-      new Lane(partition, start, end, offsets?.get(partition) ?? (isBackwards && offsets === null ? end : start)),
+      new Lane(partition, start, end, offsets?.get(partition) ?? (isBackwards && offsets === null ? end : start), ends?.get(partition)),
   );
   const reader = new StreamLaneReader(node, stream.id, ask);
   const given = isBackwards ? await readBackwards(lanes, ask.limit, reader) : await readForwards(lanes, ask.limit, reader);
@@ -72,19 +73,33 @@ function rowsOf({ definition, partitions }: StreamExtent, partition: number | nu
 /** Where it begins in each partition, and in which direction it goes. Null: at the end, or at the start. */
 async function beginOf(
   node: AskedNode,
-  { definition }: StreamExtent,
-  { from, after, before, partition }: RecordsAsk,
+  extent: StreamExtent,
+  ask: RecordsAsk,
 ): Promise<{ readonly offsets: ReadonlyMap<number, Offset> | null; readonly isBackwards: boolean }> {
-  if (before !== '') return { offsets: placesOf(before, definition.id), isBackwards: true };
-  if (after !== '') return { offsets: placesOf(after, definition.id), isBackwards: false };
-  const start = startOf(from, node.clock.nowMs());
-  if (start.kind === 'latest' || start.kind === 'earliest') return { offsets: null, isBackwards: start.kind === 'latest' };
-  if (start.kind === 'time') {
-    const { places } = await node.streams.seek(definition.id, start.timestampMs);
-    return { offsets: new Map(places.map(([at, offset]) => [at, offset])), isBackwards: false };
+  const { from, after, before } = ask;
+  const { id } = extent.definition;
+  if (before !== '') return { offsets: placesOf(before, id), isBackwards: true };
+  if (after !== '') return { offsets: placesOf(after, id), isBackwards: false };
+  if (from === 'latest') return { offsets: null, isBackwards: true };
+  return { offsets: await offsetsAt(node, extent, ask, 'from'), isBackwards: false };
+}
+
+/** The offset of each partition at one of the two bounds of a request. */
+async function offsetsAt(
+  node: AskedNode,
+  { definition, partitions }: StreamExtent,
+  ask: RecordsAsk,
+  bound: 'from' | 'until',
+): Promise<ReadonlyMap<number, Offset>> {
+  const place = startOf(ask[bound], node.clock.nowMs(), bound);
+  if (place.kind === 'latest' || place.kind === 'earliest')
+    return new Map(partitions.map(({ partition, start, end }) => [partition, place.kind === 'latest' ? end : start]));
+  if (place.kind === 'time') {
+    const { places } = await node.streams.seek(definition.id, place.timestampMs);
+    return new Map(places.map(([at, offset]) => [at, offset]));
   }
-  if (partition === null && definition.partitions > 1) throw new BrokerError('RMQ-1036', '(from: an offset needs a `partition`)');
-  return { offsets: new Map([[partition ?? 0, start.offset]]), isBackwards: false };
+  if (ask.partition === null && definition.partitions > 1) throw new BrokerError('RMQ-1036', `(${bound}: an offset needs a \`partition\`)`);
+  return new Map([[ask.partition ?? 0, place.offset]]);
 }
 
 class StreamLaneReader implements LaneReader {
@@ -96,10 +111,10 @@ class StreamLaneReader implements LaneReader {
   readonly #look: RecordLook;
   readonly #endsAtMs: number;
 
-  constructor(node: AskedNode, stream: number, { key, search, limit }: RecordsAsk) {
+  constructor(node: AskedNode, stream: number, { key, search, filter, limit }: RecordsAsk) {
     this.#node = node;
     this.#stream = stream;
-    this.#look = { key, search, fieldBytesMax: FIELD_BYTES_MAX, recordsMax: limit };
+    this.#look = { key, search, filter: checkedFilter(node, filter), fieldBytesMax: FIELD_BYTES_MAX, recordsMax: limit };
     this.#endsAtMs = node.clock.nowMs() + ANSWER_MS_MAX;
   }
 

@@ -13,6 +13,8 @@ export class Lane {
   readonly partition: number;
   readonly start: Offset;
   end: Offset;
+  /** No record from here on is wanted. */
+  readonly until: Offset;
   /** Where somebody began. */
   begin: Offset;
   /** Forwards: where reading goes on. Backwards: where what was read begins. */
@@ -26,11 +28,12 @@ export class Lane {
   /** Its shard does not answer. */
   isSilent = false;
 
-  constructor(partition: number, start: Offset, end: Offset, begin: Offset) {
+  constructor(partition: number, start: Offset, end: Offset, begin: Offset, until: Offset = Number.MAX_SAFE_INTEGER) {
     this.partition = partition;
     this.start = start;
-    this.end = end;
-    this.begin = Math.min(end, Math.max(start, begin));
+    this.until = Math.max(start, until);
+    this.end = Math.min(end, this.until);
+    this.begin = Math.min(this.end, Math.max(start, begin));
     this.place = this.begin;
   }
 }
@@ -66,14 +69,14 @@ export function readForwards(lanes: readonly Lane[], limit: number, reader: Lane
   });
 
   async function fill(hungry: readonly Lane[]): Promise<void> {
-    const pages = byPartition(await reader.read(hungry.map(({ partition, place }) => [partition, place])));
+    const pages = byPartition(await reader.read(hungry.map(({ partition, place, until }) => [partition, place, until])));
     for (const lane of hungry) {
       const page = pages.get(lane.partition);
       lane.isSilent = page === undefined;
       if (page === undefined) continue;
-      lane.end = page.end;
+      lane.end = Math.min(page.end, lane.until);
       lane.records = [...page.records];
-      lane.place = page.next;
+      lane.place = Math.min(page.next, lane.until);
     }
   }
 }

@@ -22,18 +22,18 @@ export type RecordsStart =
   | { readonly kind: 'time'; readonly timestampMs: number };
 
 /** @throws BrokerError RMQ-1036. */
-export function startOf(from: string, nowMs: number): RecordsStart {
+export function startOf(from: string, nowMs: number, field: 'from' | 'until' = 'from'): RecordsStart {
   if (from === 'latest' || from === 'earliest') return { kind: from };
   if (/^\d{1,15}$/.test(from)) {
     const value = Number(from);
     return value < OFFSET_MAX ? { kind: 'offset', offset: value } : { kind: 'time', timestampMs: value };
   }
   const ambiguity = ambiguityOfDuration(from);
-  if (ambiguity !== null) throw new BrokerError('RMQ-1036', `(from: ${ambiguity})`);
+  if (ambiguity !== null) throw new BrokerError('RMQ-1036', `(${field}: ${ambiguity})`);
   const ago = parseDuration(from);
   if (ago !== null) return { kind: 'time', timestampMs: nowMs - ago };
   const timestampMs = /^\d{4}-\d\d-\d\d/.test(from) ? Date.parse(from) : Number.NaN;
-  if (Number.isNaN(timestampMs)) throw new BrokerError('RMQ-1036', '(from: must be earliest, latest, an offset or a time)');
+  if (Number.isNaN(timestampMs)) throw new BrokerError('RMQ-1036', `(${field}: must be earliest, latest, an offset or a time)`);
   return { kind: 'time', timestampMs };
 }
 

@@ -7,9 +7,9 @@ import { DELAYED_STREAM } from '../../../../broker/topics/delayed/delay-classes.
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
 const EXPLANATION =
-  'Streams share the segment files of the journal. Expired records and those of deleted streams stay on the disk until ' +
-  'their segment is closed (journal.segment_bytes, journal.segment_age) and then removed or rewritten. Segments also hold indexes and the ' +
-  'state of sessions and consumer groups. The newest records may still be in the write-ahead log.';
+  'Streams share the segment files of the journal, and are compressed when a segment is closed. Expired records and those of deleted ' +
+  'streams stay on the disk until their segment is closed (journal.segment_bytes, journal.segment_age) and then removed or rewritten. ' +
+  'Segments also hold indexes and the state of sessions and consumer groups. The newest records may still be in the write-ahead log.';
 
 async function showStorage(node: AskedNode): Promise<StorageUse> {
   const [journal, totals] = await Promise.all([node.askShards({ kind: 'journal' }), node.askShards({ kind: 'totals', streams: null })]);
@@ -17,19 +17,22 @@ async function showStorage(node: AskedNode): Promise<StorageUse> {
   const journalBytes = lanes.reduce((sum, { bytes }) => sum + bytes, 0);
   let streamsBytes = 0;
   let internalBytes = 0;
-  for (const { stream, bytes, copyBytes } of totals.bodies.flatMap(([, some]) => some)) {
+  let uncompressedBytes = 0;
+  for (const { stream, bytes, copyBytes, savedBytes = 0 } of totals.bodies.flatMap(([, some]) => some)) {
     const definition = node.catalogue.streamOfId(stream);
     if (definition?.storage === 'memory') continue;
     if ([DELAYED_STREAM, RELAY_STREAM, WAITING_STREAM, DELAYED_RECORDS_STREAM, PREPARED_RECORDS_STREAM].includes(stream))
       internalBytes += bytes;
     if (definition === null) continue;
     streamsBytes += bytes;
+    uncompressedBytes += bytes + savedBytes;
     internalBytes += copyBytes;
   }
   return {
     text: EXPLANATION,
     journalBytes,
     streamsBytes,
+    uncompressedBytes,
     internalBytes,
     overheadBytes: Math.max(0, journalBytes - streamsBytes - internalBytes),
     pendingBytes: Math.max(0, streamsBytes + internalBytes - journalBytes),
