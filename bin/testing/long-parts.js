@@ -21,6 +21,7 @@ const HUNTS = [
   'crossing',
   'shares',
   'rocketmq',
+  'history',
   'room',
   'ledger',
 ];

@@ -38,6 +38,8 @@ export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushM
   readonly merger?: Merger | undefined;
   /** False while a node of the cluster could not read merged batches. */
   readonly mayMerge?: () => boolean;
+  /** Replaces the time between two rounds of compaction. The simulator sets it, because its runs last only seconds. */
+  readonly compactionRoundMs?: number | undefined;
   /** Names objects. */
   readonly random?: Random;
   /** Whether a stream was deleted; its id is never reused. By default no stream is. */

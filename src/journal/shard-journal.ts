@@ -152,6 +152,7 @@ export class ShardJournal implements Journal {
     const { merger, mayMerge = () => true, loop = SYSTEM_LOOP } = options;
     const merging = merger && { merger, clock, loop, rate: () => (mayMerge() ? (this.#options.mergeRate ?? 0) : 0) };
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, loop, merging);
+    if (options.compactionRoundMs !== undefined) this.#compaction.roundMs = options.compactionRoundMs;
     this.tiering = new JournalTiering(
       {
         journal: this,

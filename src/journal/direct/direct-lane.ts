@@ -38,6 +38,8 @@ export class DirectLane {
   readonly #epochs: Epochs;
   readonly #sharedFolder: SharedFolder;
   #epochBeganMs: number;
+  /** The earlier leader may have named objects by the next epoch, without having committed it. So that one counts as used too. */
+  #isFirstEpoch = true;
   /** A committed floor whose grace period is running. */
   #ripening: { readonly floor: number; readonly sinceMs: number } | null = null;
   /** Objects of earlier epochs may be deleted. */
@@ -117,11 +119,13 @@ export class DirectLane {
 
   #advanceEpochs(oldestSpanEpoch: number): void {
     const { clock, limits } = this.#tools;
-    const { current, floor } = this.#epochs;
-    const isOver = this.uploads.isEpochUsed && clock.monotonicMs() - this.#epochBeganMs >= Math.min(EPOCH_MS, limits().uploadIntervalMs);
+    const { current, floor, isSaved } = this.#epochs;
+    const isOld = clock.monotonicMs() - this.#epochBeganMs >= Math.min(EPOCH_MS, limits().uploadIntervalMs);
+    const isOver = this.uploads.isEpochUsed && isOld && isSaved;
     const next = isOver ? current + 1 : current;
     if (isOver) {
-      this.uploads.isEpochUsed = false;
+      this.uploads.isEpochUsed = this.#isFirstEpoch;
+      this.#isFirstEpoch = false;
       this.#epochBeganMs = clock.monotonicMs();
     }
     const needed = Math.min(next, oldestSpanEpoch, this.uploads.oldestHeldEpoch());

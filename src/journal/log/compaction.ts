@@ -41,6 +41,7 @@ export type DiskRoom = 'ample' | 'low' | 'reserve';
  * between portions everybody has a turn.
  */
 export class Compaction {
+  roundMs: number = ROUND_MS;
   readonly #lanes: readonly Lane[];
   readonly #log: Logger;
   readonly #nowMs: () => number;
@@ -75,7 +76,7 @@ export class Compaction {
 
   onTick(nowMs: number, room: DiskRoom): void {
     if (this.#round !== null || this.#isClosed || (nowMs < this.#nextRoundMs && nowMs >= this.#nextRoundMs - ROUND_MS)) return;
-    this.#nextRoundMs = nowMs + ROUND_MS;
+    this.#nextRoundMs = nowMs + this.roundMs;
     this.#isWaiting = false;
     this.#round = this.round(room)
       .catch((error: unknown) => {
@@ -83,7 +84,7 @@ export class Compaction {
       })
       .finally(() => {
         this.#round = null;
-        if (this.#isWaiting) this.#nextRoundMs = nowMs + ROUND_SOON_MS;
+        if (this.#isWaiting) this.#nextRoundMs = nowMs + Math.min(this.roundMs, ROUND_SOON_MS);
       });
   }
 

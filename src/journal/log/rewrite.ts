@@ -183,7 +183,9 @@ function noteEntry({ group, entries, parts }: Kept, { index, bytes }: SegmentEnt
 function hasAllRecords({ group, parts }: Kept, from: SegmentId): boolean {
   for (const { key, sealed, keptFrom, discarded } of group.partitions()) {
     const old = sealed.find(({ segment }) => segment === from);
-    if (old !== undefined && discarded === null && old.first >= keptFrom && parts.get(key)?.records !== old.records) return false;
+    if (old === undefined || discarded !== null || old.first < keptFrom || (parts.get(key)?.records ?? 0) >= old.records) continue;
+    group.segments.report(from, group.id, 0, 'it has fewer records than its footers say');
+    return false;
   }
   return true;
 }

@@ -128,6 +128,23 @@ export interface Probe extends Span {
   readonly outcome: string;
 }
 
+/** A message that a replay has delivered. */
+export interface ReplayedMessage {
+  readonly topic: string;
+  readonly name: string;
+  /** The id of its stream, a slash, and its partition. */
+  readonly partition: string;
+  readonly offset: number;
+  readonly timeMs: number;
+}
+
+export interface Replays {
+  readonly all: readonly ReplayedMessage[];
+  readonly last: readonly ReplayedMessage[];
+  /** What a viewer got that began during the run; null if its connection has ended. */
+  readonly followed: readonly ReplayedMessage[] | null;
+}
+
 export class History {
   /** How many files were damaged, and how many were spared because no node could have noticed the loss. */
   readonly damage: { done: number; spared: number } = { done: 0, spared: 0 };
@@ -152,6 +169,10 @@ export class History {
   readonly strayAnswers: { readonly client: string; readonly kind: string; readonly messageId: number; readonly atMs: number }[] = [];
   /** Accepted connections that the broker ended, except those of clean MQTT 3 sessions, which it also ends to refuse a publish. */
   readonly disconnections: { readonly client: string; readonly atMs: number }[] = [];
+  /** What replays gave after the run; null if it had no viewers, or they saw no steady history. */
+  replays: Replays | null = null;
+  /** The entries with merged batches that have reached any disk. */
+  mergedEntries = 0;
   readonly probes: Probe[] = [];
   readonly retainedReads: RetainedRead[] = [];
   readonly produced: Produced[] = [];

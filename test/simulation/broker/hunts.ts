@@ -6,6 +6,7 @@ import { DAMAGE_MUTANTS } from './damage/mutants.js';
 import { LEDGER_MUTANTS } from './ledger/mutants.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
+import { HISTORY_MUTANTS } from './replays/mutants.js';
 import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
 import { ROOM_MUTANTS } from './room/mutants.js';
 import { SHARE_MUTANTS } from './shares/mutants.js';
@@ -31,6 +32,7 @@ export const HUNTS: Readonly<Record<string, Hunt>> = {
   crossing: { mutants: CROSSING_MUTANTS, flags: ['--crossing'] },
   shares: { mutants: SHARE_MUTANTS, flags: ['--shares'] },
   rocketmq: { mutants: ROCKETMQ_MUTANTS, flags: ['--rocketmq'] },
+  history: { mutants: HISTORY_MUTANTS, flags: ['--history'] },
   room: { mutants: ROOM_MUTANTS, flags: ['--room'] },
   ledger: { mutants: LEDGER_MUTANTS, flags: ['--ledger'] },
 };

@@ -112,6 +112,10 @@ export interface Setup {
   readonly journalNodes?: number;
   /** Absent if the broker has no remote store. */
   readonly tiering?: TierSetup;
+  /** `journal.compression_rate`, if it is not the default. */
+  readonly mergeRate?: number;
+  /** Viewers replay the history and its last values. */
+  readonly hasViewers?: boolean;
   /** Each front also publishes to queues and consumes from them. */
   readonly hasQueues?: boolean;
   /** Each front also declares and deletes exchanges, queues, bindings and policies of AMQP. */

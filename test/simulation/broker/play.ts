@@ -34,6 +34,7 @@ export async function play(plan: Plan, print: ((line: string) => void) | null = 
   process.off('unhandledRejection', onRejection);
 
   const { history } = world;
+  history.mergedEntries = scheduler.mergedEntries;
   const failures = isOver && scheduler.crash === null ? CHECKERS.flatMap((check) => check(history)) : [breakdownOf(scheduler)];
   return { history, failures, events: queue.count, hash: queue.hash };
 }

@@ -17,6 +17,7 @@ import {
   TIERS,
   type Tier,
 } from './plan.js';
+import { withHistory } from './replays/draw-history.js';
 import { drawRoomPlan } from './room/draw-room.js';
 
 /* The command line of run.js, and the plan that it describes. */
@@ -41,6 +42,7 @@ export const HELP = `${PROGRAM} [options]
   --shares         members of a Kafka share group accept, release and reject records
   --rocketmq       RocketMQ clients send, delay, transact and pop
   --ledger         only the scenes of the ledger, with tiny limits: every loss must be allowed and counted. Also with --nodes
+  --history        tiny segments that are merged all the time, and viewers that replay them; not with --room or --ledger
   --room           three nodes with small, unequal disks and links, which fill up, split and are filled again
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
@@ -68,6 +70,7 @@ const OPTIONS = {
   shares: { type: 'boolean', default: false },
   rocketmq: { type: 'boolean', default: false },
   ledger: { type: 'boolean', default: false },
+  history: { type: 'boolean', default: false },
   room: { type: 'boolean', default: false },
   topology: { type: 'boolean', default: false },
   shards: { type: 'string' },
@@ -89,7 +92,8 @@ export function planOf(seed: number, values: RunOptions): Plan {
   if (values.room) return drawRoomPlan(seed, readChoices({ ...values, nodes: '3' }));
   if (values.ledger) return drawLedgerPlan(seed, readChoices(values));
   const usual = drawPlan(seed, readChoices(values));
-  const plain = values.outage ? withLaneOutage(usual) : usual;
+  const merging = values.history ? withHistory(usual) : usual;
+  const plain = values.outage ? withLaneOutage(merging) : merging;
   if (values.splits && plain.setup.nodes === undefined) throw new Error('--splits needs --nodes or --damage');
   const drawn = values.splits ? withSplits(plain) : plain;
   return values.file === undefined ? drawn : withOnlyDamage(drawn, damageOf(values.file));

@@ -21,7 +21,20 @@ function commandOf(seed: number, values: RunOptions): string {
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
   const switches = (
-    ['damage', 'splits', 'outage', 'queues', 'topology', 'crossing', 'rocketmq', 'shares', 'connectors', 'ledger', 'room'] as const
+    [
+      'damage',
+      'splits',
+      'outage',
+      'queues',
+      'topology',
+      'crossing',
+      'rocketmq',
+      'shares',
+      'connectors',
+      'ledger',
+      'room',
+      'history',
+    ] as const
   )
     .filter((flag) => values[flag])
     .map((flag) => `--${flag}`);
@@ -60,6 +73,7 @@ async function playSeeds(values: RunOptions): Promise<boolean> {
   const shrinkPlays = wholeNumber('shrink', values.shrink, 0);
   const totals = { seeds: 0, failed: 0, messages: 0, faults: 0, events: 0, cpuMs: 0 };
   let splits = 0;
+  const history = { merged: 0, compared: 0 };
   const damage = { done: 0, spared: 0 };
   const stored = { objects: 0, deleted: 0, evictions: 0, loads: 0 };
   for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
@@ -80,6 +94,8 @@ async function playSeeds(values: RunOptions): Promise<boolean> {
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
     splits += outcome.history.splits;
+    if (outcome.history.mergedEntries > 0) history.merged += 1;
+    if (outcome.history.replays !== null) history.compared += 1;
     damage.done += outcome.history.damage.done;
     damage.spared += outcome.history.damage.spared;
     const { objects, evictions, loads } = outcome.history.store;
@@ -96,6 +112,7 @@ async function playSeeds(values: RunOptions): Promise<boolean> {
   if (values.tiers !== undefined)
     print(`${stored.objects} uploads, ${stored.deleted} deletions, ${stored.evictions} evictions, ${stored.loads} ranges read back`);
   if (values.damage) print(`${damage.done} files damaged; ${damage.spared} spared, because no node could have noticed the loss`);
+  if (values.history) print(`${history.merged} seeds merged segments, ${history.compared} compared their replays`);
   if (values.splits) print(`${splits} splits`);
   const { seeds, failed, messages, faults, events, cpuMs } = totals;
   print(

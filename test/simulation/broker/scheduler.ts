@@ -12,6 +12,8 @@ const ROUND_MS = 0.02;
 
 /** Virtual time and randomness of one run. Everything that happens is an event of an actor, and takes no time itself. */
 export class Scheduler implements Clock {
+  /** The entries with merged batches that have reached any disk. */
+  mergedEntries = 0;
   readonly queue: EventQueue = new EventQueue();
   /** Receives a line for everything that happens; null if nobody wants a trace. */
   readonly trace: ((line: string) => void) | null;

@@ -12,6 +12,7 @@ import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, priorityOfDrawn, type Step } from './plan.js';
 import { QueueCrowd } from './queues/queue-clients.js';
+import { Viewers } from './replays/viewers.js';
 import { simulatedLoad } from './rocketmq/rocketmq-clients.js';
 import { RoomScene } from './room/room-scenes.js';
 import { Actor, type Scheduler } from './scheduler.js';
@@ -70,6 +71,7 @@ export class World implements Stage {
     const shares = this.#plan.setup.hasShares === true ? await startShareLoad(this, machine, this.#plan) : null;
     const ledger = await beginLedger(this, machine, this.#plan);
     const { setup, steps } = this.#plan;
+    const viewers = setup.hasViewers === true ? new Viewers(this) : null;
     const room = setup.room !== undefined && machine instanceof Cluster ? new RoomScene(this, machine, setup.room) : null;
     if (room !== null) await room.prepare();
     const roomPlayed = room?.play(Math.max(0, ...steps.map((step) => step.atMs + ('forMs' in step ? step.forMs : 0) + 1)));
@@ -106,6 +108,7 @@ export class World implements Stage {
     if (this.#crossing !== null && this.history.unfinished.length === 0) await this.#crossing.audit(director);
     if (connectors !== null && this.history.unfinished.length === 0) await connectors.audit(director);
     await this.#crowd.inspect();
+    if (viewers !== null && this.history.unfinished.length === 0) await viewers.audit();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.checkRecovery();
   }

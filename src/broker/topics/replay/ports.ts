@@ -30,6 +30,8 @@ export interface Replayed {
   readonly streamIds: readonly number[];
   /** For `latest`: where the last record of each topic is. */
   readonly latest: ReplayPlaces;
+  /** The topic and the timestamp of each of those. A node of 0.11 leaves them out. */
+  readonly latestTopics?: readonly (readonly [topic: string, timestampMs: number])[];
 }
 
 export const READ_REPLAY: RequestKind<ReplayRequest, Replayed> = { name: 'read-replay', whenLeadEnds: 'ask-again' };

@@ -1,6 +1,14 @@
 import type { GroupId } from '../../../journal/ports.js';
 import type { ReplayPlaces } from './ports.js';
 
+/** The last record of a topic that one leader has. */
+export interface ChosenRecord {
+  readonly place: ReplayPlaces[number];
+  readonly timestampMs: number;
+  /** Another leader has a later one. */
+  isOutdated: boolean;
+}
+
 /** How far a replay is in the groups of one leader. */
 export interface ReplayPart {
   readonly groups: readonly GroupId[];
@@ -9,7 +17,7 @@ export interface ReplayPart {
   asked: { readonly id: number; readonly ticket: number } | null;
   /** The last record of each topic is still to be found; where those are that are still to be read. */
   wantsLatest: boolean;
-  chosen: ReplayPlaces;
+  chosen: readonly ChosenRecord[];
 }
 
 /** A subscription that begins in the past, on the side of the session. */
@@ -22,6 +30,8 @@ export interface Replay {
   readonly fromMs: number;
   readonly sinceMs: number;
   parts: readonly ReplayPart[];
+  /** The latest record of each topic that any leader has named. It is emptied when all have answered. */
+  readonly newest: Map<string, ChosenRecord>;
 }
 
 /** The replays of one connection. */

@@ -9,7 +9,7 @@ import { enqueue } from '../sessions/enqueue.js';
 import { rightsOf } from '../sessions/rights.js';
 import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayPlaces, type ReplayRequest } from './ports.js';
 import { parseReplay } from './replay-filter.js';
-import type { Replay, ReplayPart } from './replay-state.js';
+import type { ChosenRecord, Replay, ReplayPart } from './replay-state.js';
 
 /*
   Subscriptions that begin in the past, and go on with what comes: they read the log, and nothing but the log. The leader of each log group is asked for a piece
@@ -43,6 +43,7 @@ export function startReplay(
     identifiers: identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]),
     fromMs: parsed.fromMs,
     sinceMs: context.nowMs,
+    newest: new Map(),
     parts: context.peers
       .byLeader(context.journal.allGroups, (group) => group)
       .map((groups) => ({ groups, places: [], asked: null, wantsLatest: parsed.isLast, chosen: [] })),
@@ -80,7 +81,7 @@ function divide({ peers, journal }: ShardContext, part: ReplayPart): ReplayPart[
     .byLeader(part.groups, (group) => group)
     .map((groups) => {
       const isOwn = ([key]: ReplayPlaces[number]): boolean => groups.includes(journal.groupOf(streamOf(key), partitionOf(key)));
-      return { ...part, groups, asked: null, places: part.places.filter(isOwn), chosen: part.chosen.filter(isOwn) };
+      return { ...part, groups, asked: null, places: part.places.filter(isOwn), chosen: part.chosen.filter(({ place }) => isOwn(place)) };
     });
 }
 
@@ -93,14 +94,19 @@ export function endReplays(context: ShardContext, session: Session): void {
 export function goOnWithReplays(context: ShardContext, session: Session): void {
   if (session.replays === null || session.slot < 0 || session.isCongested) return;
   if (session.queue !== null && session.queue.length >= QUEUE_LOW) return;
-  for (const replay of session.replays.all) for (const part of replay.parts) if (part.asked === null) ask(context, session, replay, part);
+  for (const replay of session.replays.all) {
+    // A topic may have records with several leaders, so no last value is sent before all have named theirs.
+    const isChoosing = replay.parts.some(({ wantsLatest, groups }) => wantsLatest && !context.peers.isDown(groups[0]));
+    for (const part of replay.parts) if (part.asked === null && (part.wantsLatest || !isChoosing)) ask(context, session, replay, part);
+  }
 }
 
 function ask(context: ShardContext, session: Session, replay: Replay, part: ReplayPart): void {
   const { filter, fromMs, sinceMs } = replay;
   const { groups } = part;
+  const chosen = part.chosen.slice(0, CHOSEN_MAX).flatMap(({ place, isOutdated }) => (isOutdated ? [] : [place]));
   const wants = part.wantsLatest ? 'latest' : part.chosen.length > 0 ? 'chosen' : 'all';
-  const places = wants === 'chosen' ? part.chosen.slice(0, CHOSEN_MAX) : part.places;
+  const places = wants === 'chosen' ? chosen : part.places;
   const request: ReplayRequest = { id: context.takeTicket(), groups, tenant: session.tenant, filter, fromMs, sinceMs, places, wants };
   // The leader reads in a later turn, so the answer never comes within this call.
   const ticket = context.peers.ask(READ_REPLAY, groups[0], request, (answer) => {
@@ -111,10 +117,10 @@ function ask(context: ShardContext, session: Session, replay: Replay, part: Repl
 }
 
 function onReplayed(context: ShardContext, session: Session, replay: Replay, part: ReplayPart, answer: Replayed): void {
-  const { places, frames, streamIds, latest } = answer;
+  const { places, frames, streamIds } = answer;
   if (part.wantsLatest) {
     part.wantsLatest = false;
-    part.chosen = latest;
+    part.chosen = choose(replay, answer);
     part.places = places;
   } else if (part.chosen.length > 0) part.chosen = part.chosen.slice(CHOSEN_MAX);
   else part.places = places;
@@ -124,6 +130,18 @@ function onReplayed(context: ShardContext, session: Session, replay: Replay, par
     offset += length;
   }
   session.drain();
+}
+
+/** Compares the last records of one leader with those of the others. */
+function choose({ newest, parts }: Replay, { latest, latestTopics = [] }: Replayed): ChosenRecord[] {
+  const chosen = latest.map((place, at): ChosenRecord => ({ place, timestampMs: latestTopics.at(at)?.[1] ?? 0, isOutdated: false }));
+  for (const [at, [topic]] of latestTopics.entries()) {
+    const known = newest.get(topic);
+    if (known !== undefined) (known.timestampMs < chosen[at].timestampMs ? known : chosen[at]).isOutdated = true;
+    if (!chosen[at].isOutdated) newest.set(topic, chosen[at]);
+  }
+  if (parts.every(({ wantsLatest }) => !wantsLatest)) newest.clear();
+  return chosen;
 }
 
 function take(

@@ -52,7 +52,7 @@ export class ReplayServer {
   #version = 0;
 
   constructor(context: ShardContext, logs: ReplayLogs, savedOffsetsMin: number = SAVED_OFFSETS_MIN) {
-    const seed = context.random.below(2 ** 31);
+    const seed = context.broker.hashSeed;
     this.#context = context;
     this.#logs = logs;
     this.#caughtUp = new CaughtUpReplays(context, seed);
@@ -154,8 +154,9 @@ export class ReplayServer {
       places.push([key, next]);
       if (isTurnSpent(this.#context)) yield;
     }
-    const sorted = Array.from(latest.values(), ({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
-    return { ...NOTHING_REPLAYED, places, latest: sorted };
+    const sorted = [...latest].sort(([, { place: left }], [, { place: right }]) => left[0] - right[0] || left[1] - right[1]);
+    const latestTopics = sorted.map(([topic, { timestampMs }]) => [topic, timestampMs] as const);
+    return { ...NOTHING_REPLAYED, places, latest: sorted.map(([, { place }]) => place), latestTopics };
   }
 
   /** Collects the records at the places, as far as they still exist. Each batch is read once. */

@@ -6,6 +6,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { hasUnavailableFlights } from '../cursors/flights.js';
 import { resumeReleases } from '../cursors/received-ids.js';
+import { goOnWithReplays } from '../replay/replay.js';
 import { goOnWithRetained } from '../retained/retained-replay.js';
 
 /** Lets the sessions of this shard go on while a lane is down, and catch up when it is back. Called once, before the shard starts. */
@@ -37,6 +38,7 @@ export function followDownLanes(context: ShardContext): void {
 
 function endIfLaneIsNeeded(context: ShardContext, session: Session): void {
   if (needsDownLane(context, session)) session.connection?.end(CAUSE.unavailable, LANE_DOWN);
+  else goOnWithReplays(context, session);
 }
 
 function resume(context: ShardContext, session: Session): void {

@@ -41,6 +41,8 @@ export interface ShardPlatform {
   readonly pauseRules?: PauseRules | undefined;
   /** See `BrokerParts.savedOffsetsMin`. */
   readonly savedOffsetsMin?: number | undefined;
+  /** See `ShardJournalOptions.compactionRoundMs`. */
+  readonly compactionRoundMs?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   readonly chooseTimeSlice: typeof chooseTimeSlice;
   openArrivals(anchor: ClockAnchor): ArrivalClock;

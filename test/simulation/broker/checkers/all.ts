@@ -19,6 +19,7 @@ import { checkPublishes } from './publishes.js';
 import { checkQueues } from './queues.js';
 import { checkRecovery } from './recovery.js';
 import { checkRefusals } from './refusals.js';
+import { checkReplays } from './replays.js';
 import { checkResumption } from './resumption.js';
 import { checkRetained } from './retained.js';
 import { checkRocketMq } from './rocketmq.js';
@@ -48,6 +49,7 @@ export const CHECKERS: readonly Checker[] = [
   checkResumption,
   checkWills,
   checkRetained,
+  checkReplays,
   checkDelays,
   checkQueues,
   checkPublishes,

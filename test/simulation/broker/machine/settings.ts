@@ -44,13 +44,19 @@ function withModes(settings: Settings, modes: Modes): Settings {
   return tables.reduce(merged, settings) as Settings; // The table of modes.ts has only paths of the settings.
 }
 
-export function settingsOf({ segmentBytes, cacheBytes, tiering, modes = {}, ledger }: Setup, shards: number): Settings {
+export function settingsOf({ segmentBytes, cacheBytes, mergeRate, tiering, modes = {}, ledger }: Setup, shards: number): Settings {
   const base = withModes(ledger === undefined ? BASE : settingsWith(ledgerSettings(ledger)), modes);
   const settings = {
     ...base,
     runtime: { ...base.runtime, shards },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
-    journal: { ...base.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
+    journal: {
+      ...base.journal,
+      segment_bytes: segmentBytes,
+      tail_bytes: cacheBytes,
+      cache_bytes: cacheBytes,
+      compression_rate: mergeRate ?? base.journal.compression_rate,
+    },
   };
   if (tiering === undefined) return settings;
   const remote = {

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
 import type { Clock } from '../../../../src/base/clock.js';
 import { BrokerError } from '../../../../src/base/errors.js';
+import { hasMergedBatches } from '../../../../src/journal/log/entry.js';
 import { mergeBlocks } from '../../../../src/journal/merging/merge-blocks.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
 import type { ReplicaLimits } from '../../../../src/journal/replication/limits.js';
@@ -16,6 +17,7 @@ import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { StoreError } from '../../../../src/storage/ports.js';
 import { SimulatedPort } from '../cluster/network.js';
 import { UnreadableDisk } from '../damage/files.js';
+import { HISTORY_SEGMENT_BYTES_MAX } from '../replays/draw-history.js';
 import { Actor, Channel } from '../scheduler.js';
 import type { TieredWorld } from '../store/tiered-world.js';
 import type { Doorbells } from './doorbells.js';
@@ -28,6 +30,7 @@ import { stagedLanesOf } from './staged-lanes.js';
 const LOAD_MS = 20;
 const LOAD_PAUSE_MS = 10;
 const MERGE_MS = 3;
+const HISTORY_ROUND_MS = 100;
 const MESSAGE_MS = 1;
 const EAGER_PAUSES = { socketsMin: 1, writeMsMin: 2 };
 
@@ -152,7 +155,11 @@ export class ShardThread implements Thread<ShardOrder> {
         throw new StoreError('disk-full', `no room for ${name}`);
       lanes.set(name, content);
       const store = new LaneStore(content, disk, actor);
-      if (tiered !== null && name.startsWith('lane-')) store.onStored = (entries) => tiered.watch.onStored(entries);
+      if (name.startsWith('lane-'))
+        store.onStored = (entries) => {
+          tiered?.watch.onStored(entries);
+          actor.scheduler.mergedEntries += entries.filter(({ bytes }) => hasMergedBatches(bytes)).length;
+        };
       this.#stores.push(store);
       return store;
     };
@@ -170,7 +177,7 @@ export class ShardThread implements Thread<ShardOrder> {
       loadPauseMs: settings.mqtt.sleep_after === 0 ? LOAD_PAUSE_MS : undefined,
       // Every second thread gathers deliveries after any write to a subscriber.
       pauseRules: actor.scheduler.randomFor(`${actor.name} pauses`).below(2) === 0 ? EAGER_PAUSES : undefined,
-      savedOffsetsMin: 1,
+      ...(settings.journal.segment_bytes <= HISTORY_SEGMENT_BYTES_MAX && { savedOffsetsMin: 1, compactionRoundMs: HISTORY_ROUND_MS }),
       garbage: { look: () => {} },
       chooseTimeSlice: () => {},
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),

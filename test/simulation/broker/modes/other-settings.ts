@@ -11,6 +11,7 @@ export const DRAWN_ELSEWHERE: Readonly<Record<string, string>> = {
     mqtt.shared_groups streams[].retention_time streams[].retention_bytes streams[].qos0`,
   'store/draw-tiers.ts': `journal.segment_age storage.remote.object_bytes storage.remote.upload_interval storage.remote.direct_interval
     storage.remote.checkpoint_interval streams[].tier streams[].local_retention_time streams[].local_retention_bytes`,
+  'replays/draw-history.ts': 'journal.compression_rate',
   'room/draw-room.ts': 'journal.free_space_min cluster.copy_rate',
   'the plans with --connectors': 'streams[].retention_records streams[].schema_subject streams[].schema_action',
   'the plans with --splits': 'cluster.split_lanes',
@@ -47,5 +48,5 @@ export const EXCUSED: Readonly<Record<string, string>> = {
     journal.interval_flush journal.replicas cluster.accept_data_loss streams[].flush streams[].compact streams[].tombstone_time
     mqtt.retained_messages_max mqtt.retained_bytes_max mqtt.retained_payload_bytes_max mqtt.retained_expiry mqtt.retained_report_excess`,
   'A run has too few topics and bytes to reach its least value. Tests with real brokers cover it.': `mqtt.topics_max
-    storage.remote.evict_below`,
+    mqtt.last_values_bytes storage.remote.evict_below`,
 };
