@@ -33,14 +33,14 @@ const FEATURES = ['--tiers behind,direct', '--queues', '--topology', '--crossing
  * @type {Record<string, Record<string, number>>}
  */
 const BROKER_SEEDS = {
-  'simulated brokers': { '': 25, '--ledger': 25, ...Object.fromEntries(FEATURES.map((flags) => [flags, 1])) },
+  'simulated brokers': { '': 25, '--ledger': 25, '--history': 3, ...Object.fromEntries(FEATURES.map((flags) => [flags, 1])) },
   'simulated clusters': {
     '--nodes 3': 8,
     '--damage': 8,
     '--damage --splits': 8,
     '--room': 5,
     '--ledger --nodes 3': 2,
-    ...Object.fromEntries([...FEATURES, '--splits', '--shares'].map((flags) => [`${flags} --nodes 3`, 1])),
+    ...Object.fromEntries([...FEATURES, '--splits', '--shares', '--history'].map((flags) => [`${flags} --nodes 3`, 1])),
   },
 };
 const METADATA_SEEDS = 8;

@@ -4,6 +4,7 @@ import { BatchView } from '../batch/batch-view.js';
 import { eachRecord } from '../batch/each-record.js';
 import { isReference, rangeOf } from '../direct/reference.js';
 import type { EntryPlace } from '../keeper.js';
+import { restOf } from '../merging/batch-rest.js';
 import { readSequences } from '../merging/merged-blocks.js';
 import { isMemoryGroup } from '../placement.js';
 import type { FileBatchVisitor, Offset, ReadStatus } from '../ports.js';
@@ -40,8 +41,10 @@ export function readPartition(
 ): ReadStatus {
   if (offset < partition.logStart || offset > partition.highWatermark) return 'out-of-range';
   let rest = bytesMax;
+  let next = Math.max(offset, partition.localStart);
   const take: BatchVisitor = (batch, sequences) => {
     rest -= batch.byteLength;
+    next = Math.max(next, batch.lastOffset + 1);
     return visit(batch, sequences) && rest > 0;
   };
   if (!readRemote(partition, offset, partition.localStart, bytesMax, take)) return 'ok';
@@ -49,10 +52,10 @@ export function readPartition(
   let status: ReadStatus = 'ok';
   let [entryBefore, to] = [0, 0];
   const files = visitInFile === undefined ? null : new FileBatchFinder(partition, offset);
-  const isWhole = eachRow(partition, Math.max(offset, partition.localStart), (segment, baseOffset, end, entry) => {
-    // A merged batch may begin with records that the remote store has just supplied. Only the first batch of a read may repeat any.
-    if (baseOffset < partition.localStart && rest < bytesMax) return false;
-    const inFile = files === null || entry === entryBefore ? null : files.find(segment, entry, baseOffset, end);
+  const isWhole = eachRow(partition, next, (segment, baseOffset, end, entry) => {
+    // Only the first batch of a read may begin with records that its reader has got already.
+    const isRepeating = baseOffset < next && rest < bytesMax;
+    const inFile = files === null || isRepeating || entry === entryBefore ? null : files.find(segment, entry, baseOffset, end);
     if (inFile !== null) {
       rest -= inFile.byteLength;
       return visitInFile?.(inFile) === true && rest > 0;
@@ -66,7 +69,7 @@ export function readPartition(
     entryBefore = entry;
     to = at + group.foundLength;
     readSequences(bytes, to, group.foundSequence, runs);
-    if (places !== undefined && !isMemoryGroup(group.id) && !isReference(bytes, at))
+    if (places !== undefined && !isRepeating && !isMemoryGroup(group.id) && !isReference(bytes, at))
       places.push({ segment, group: group.id, index: entry, checksum: storedChecksumOf(bytes), at, length: to - at });
     show(partition, bytes, at, to);
     const link = linkAfter(bytes, to);
@@ -74,7 +77,7 @@ export function readPartition(
       status = 'corrupt';
       return false;
     }
-    return take(view, runs);
+    return isRepeating && view.isMerged ? take(...restOf(view, runs, next)) : take(view, runs);
   });
   return isWhole ? status : 'corrupt';
 }

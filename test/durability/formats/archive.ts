@@ -32,6 +32,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-20.gz': '2027-01-02T06:36Z',
   'format-21.gz': '2027-01-02T18:55Z',
   'format-22.gz': '2027-01-05T19:05Z',
+  'format-22-merged.gz': '2027-01-10T01:00Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */

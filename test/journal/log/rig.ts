@@ -1,6 +1,7 @@
 import { ManualClock } from '../../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import type { FindCheckpointTarget } from '../../../src/journal/checkpoints/ports.js';
+import type { ShardJournalOptions } from '../../../src/journal/journal-options.js';
 import { groupsOfLane } from '../../../src/journal/placement.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { ShardJournal } from '../../../src/journal/shard-journal.js';
@@ -28,6 +29,7 @@ export interface JournalRigOptions {
   readonly remote?: RemoteStorage;
   readonly tiering?: TieringLimits;
   readonly checkpointTarget?: FindCheckpointTarget;
+  readonly merging?: Pick<ShardJournalOptions, 'merger' | 'mergeRate' | 'mayMerge' | 'loop'>;
   /** Streams. */
   readonly deleted?: ReadonlySet<number>;
   /** Groups beside those of the shape. */
@@ -58,6 +60,7 @@ export class JournalRig {
     remote,
     tiering,
     checkpointTarget,
+    merging,
   }: JournalRigOptions) {
     const shape = { groups: groupCount, groupLanes: laneCount, lanes: laneCount };
     this.journal = new ShardJournal({
@@ -73,6 +76,7 @@ export class JournalRig {
       remote,
       tiering,
       checkpointTarget,
+      ...merging,
       intervalFlushMs: 50,
       freeSpaceMin,
       isDeleted: (stream) => deleted.has(stream),
