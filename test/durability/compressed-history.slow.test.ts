@@ -23,7 +23,7 @@ const WAIT_MS = 60_000;
 const PARTITIONS = 4;
 const DEVICES = 20;
 const COUNT = 6000;
-const SETTINGS = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'journal.segment_age=1s', 'journal.groups=3', ...WITH_ROCKETMQ];
+const SETTINGS = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'journal.segment_age=2s', 'journal.groups=3', ...WITH_ROCKETMQ];
 
 const topicOf = (number: number): string => `fleet/${number % DEVICES}/reading`;
 const lineOf = (number: number): string => `${topicOf(number)} {"number":${number},"unit":"degrees Celsius","state":"running as usual"}`;

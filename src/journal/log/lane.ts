@@ -255,6 +255,11 @@ export class Lane implements GroupHost {
     for (const draining of this.#draining.slice()) this.#maybeSeal(draining);
   }
 
+  /** The size at which a segment is closed. */
+  get segmentBytes(): number {
+    return this.#options.limits.segmentBytes;
+  }
+
   /** The segment that is written to. */
   get active(): SegmentId {
     return this.#active.segment.id;

@@ -15,6 +15,8 @@ const SAMPLE_BYTES = 32 * 1024;
 /** A segment is merged if its file would shrink to this share, and at least the other share of its records can be merged. */
 const FILE_SHARE_MAX = 0.8;
 const MERGEABLE_SHARE_MIN = 1 / 8;
+/** The file of a segment without records has 12 KiB, so a smaller one than this cannot shrink. */
+const FILE_BYTES_MIN = 24 * 1024;
 /** A lane rewrites one segment at a time. So a merge that gets too little of the CPU gives up, and lets compaction go on for a while. */
 const LATE_MS = 30_000;
 const LATE_FACTOR = 4;
@@ -76,7 +78,7 @@ export class SegmentMerges {
     for (const { id, liveBytes, fileBytes } of uses.toReversed()) {
       const parts = unmerged.get(id);
       if (!this.#mayWork) return;
-      if (parts === undefined || !this.#lane.isSealed(id)) continue;
+      if (parts === undefined || !this.#lane.isSealed(id) || fileBytes < Math.min(FILE_BYTES_MIN, this.#lane.segmentBytes / 2)) continue;
       const partBytes = parts.reduce((sum, { part }) => sum + part.bytes, 0);
       if (partBytes < liveBytes * MERGEABLE_SHARE_MIN) continue;
       const known = this.#estimates.get(id);
