@@ -1,11 +1,10 @@
-import { mergeBlocks } from '../src/journal/merging/merge-blocks.js';
-import type { MergeTask } from '../src/journal/merging/ports.js';
 import { chooseTimeSlice } from '../src/runtime/core/threads/time-slice.js';
+import { type MergeTask, runMerge } from '../src/runtime/serving/shard/merge-thread.js';
 
 /* Thread of the pool that merges and compresses batches. Started by runtime/serving/shard/merge-pool.ts, which calls `merge`. */
 // Niceness alone would make a shard that wakes on this core wait for some milliseconds.
 chooseTimeSlice(true);
 
 export function merge(task: MergeTask): Uint8Array {
-  return mergeBlocks(task).slice();
+  return runMerge(task);
 }

@@ -17,6 +17,7 @@ export const PARTITIONS_DEFAULT = 16;
 export type StreamLimits = Pick<JournalSettings, 'streams_max' | 'partitions_max'>;
 export const STREAM_LIMITS_DEFAULT = { streams_max: 20_000, partitions_max: 200_000 };
 
+export const COMPRESSION_TYPES = ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 export const RETENTION_TIME_DEFAULT = 7 * DAY;
 const YEARS_100 = 36_500 * DAY;
 
@@ -102,6 +103,12 @@ const stream = z.strictObject({
   retention_records: count(0, 0, 2 ** 50, 'Records of a partition above which the oldest are deleted; 0: no limit'),
   compact: z.boolean().default(false).describe('Keep only the last record of each key (log compaction)'),
   tombstone_time: duration(DAY, 0, YEARS_100, 'Time that a compacted stream keeps a tombstone, a record without value'),
+  compression: z
+    .enum(COMPRESSION_TYPES)
+    .optional()
+    .describe(
+      "Codec of stored records, which is Kafka's compression.type; by default producer: a producer's own, or else gzip in closed segments",
+    ),
   qos0: z.boolean().default(true).describe('Store QoS 0 publishes too'),
   tier: z
     .enum(['off', 'behind', 'direct'])

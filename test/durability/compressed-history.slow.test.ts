@@ -213,6 +213,33 @@ test('compressed history: every kind of reader gets the same records as before, 
   assert.deepEqual(broker.warnings, []);
 });
 
+test('compressed history: a command, the settings file and Kafka set the same compression.type', async (context) => {
+  const streams = 'streams=[{"name": "filed", "compression": "uncompressed"}]';
+  const broker = new BrokerProcess({ settings: [...SETTINGS, streams] });
+  context.after(() => broker.dispose());
+  await broker.start();
+  await said(broker, 'stream', 'create', 'made', '--compression', 'zstd');
+  const admin = new kafkajs.Kafka({ brokers: [`127.0.0.1:${broker.portOf('kafka.tcp')}`], logLevel: kafkajs.logLevel.NOTHING }).admin();
+  const types = async (): Promise<string[]> => {
+    const resources = ['filed', 'made'].map((name) => ({
+      type: kafkajs.ConfigResourceTypes.TOPIC,
+      name,
+      configNames: ['compression.type'],
+    }));
+    const answer = await admin.describeConfigs({ resources, includeSynonyms: false });
+    return answer.resources.map(({ configEntries }) => configEntries[0].configValue);
+  };
+  try {
+    await said(broker, 'stream', 'change', 'made', '--retention-time', '1d');
+    assert.deepEqual(await types(), ['uncompressed', 'zstd']);
+    assert.match(await said(broker, 'stream', 'describe', 'made'), /Compression:? +zstd/);
+    await said(broker, 'stream', 'change', 'made', '--compression', 'producer');
+    assert.deepEqual(await types(), ['uncompressed', 'producer']);
+  } finally {
+    await admin.disconnect();
+  }
+});
+
 test('formats: the merged segments of format 22 are read', async (context) => {
   const broker = new BrokerProcess({ settings: SETTINGS, environment: clockOf(ARCHIVE) });
   context.after(() => broker.dispose());

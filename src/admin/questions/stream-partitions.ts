@@ -32,6 +32,7 @@ export const STREAM_DEFINITION = openObject({
     binding: openObject({ subject: z.string(), message: z.string().nullable(), action: z.enum(SCHEMA_ACTIONS) }).nullable(),
   }).optional(),
   origin: z.string(),
+  topicConfigs: z.array(openObject({ name: z.string(), value: z.string() })).optional(),
 });
 export type StreamDefinition = Infer<typeof STREAM_DEFINITION>;
 

@@ -35,6 +35,7 @@ const row = {
   filters: z.array(z.string()).describe('Topic filters whose messages go to the stream'),
   readers: z.array(z.string()).describe('Protocols whose clients can read the stream on this broker'),
   origin: z.enum(['system', 'settings', 'command']),
+  compression: z.string().optional().describe("Codec of stored records, which is Kafka's compression.type"),
   settings: openObject({
     priority: z.int().default(0),
     key: z.string(),

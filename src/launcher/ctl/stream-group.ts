@@ -6,6 +6,7 @@ import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW }
 import { assert } from '../../base/assert.js';
 import { tableAsMeant } from '../../settings/as-meant.js';
 import {
+  COMPRESSION_TYPES,
   faultsOfStream,
   STREAM_CHANGES_SCHEMA,
   STREAM_SCHEMA,
@@ -45,6 +46,7 @@ interface SettingFlags extends TenantFlag {
   readonly retentionRecords?: number;
   readonly tombstoneTime?: string;
   readonly compact?: boolean;
+  readonly compression?: string;
   readonly qos0?: string;
   readonly tier?: string;
   readonly storeOrigin?: boolean;
@@ -209,6 +211,9 @@ function settingOptions(isNew: boolean): Option[] {
     new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
     new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
     new Option('--store-origin', 'store the client id, user name and address of the publisher with each record'),
+    new Option('--compression <codec>', `codec of stored records, as Kafka's compression.type${usual('producer')}`).choices(
+      COMPRESSION_TYPES,
+    ),
     new Option('--qos0 <boolean>', `store QoS 0 publishes too${usual('true')}`).choices(['true', 'false']),
     new Option(
       '--tier <mode>',
@@ -229,6 +234,7 @@ function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
     retention_bytes: flags.retentionBytes,
     retention_records: flags.retentionRecords,
     tombstone_time: flags.tombstoneTime,
+    compression: flags.compression,
     tier: flags.tier,
     store_origin: flags.storeOrigin,
     local_retention_time: flags.localRetentionTime,

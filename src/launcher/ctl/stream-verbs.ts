@@ -199,7 +199,8 @@ export async function deleteStream(
 }
 
 function pageText({ definition, partitions }: StreamPage): string {
-  const { name, id, storage, settings, filters, priority = 0, key, takesQos0, origin } = definition;
+  const { name, id, storage, settings, filters, priority = 0, key, takesQos0, origin, topicConfigs } = definition;
+  const compression = topicConfigs?.find((config) => config.name === 'compression.type')?.value;
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const bytes = partitions.reduce((sum, partition) => sum + partition.bytes, 0);
   const page = facts([
@@ -212,6 +213,7 @@ function pageText({ definition, partitions }: StreamPage): string {
     ['Filters', filters.length === 0 ? '-' : filters.join(', ')],
     ...(filters.length > 0 || priority !== 0 ? ([['Priority', String(priority)]] as const) : []),
     ['Key', key],
+    ...(compression === undefined ? [] : ([['Compression', compression]] as const)),
     ['QoS 0', takesQos0 ? 'stored' : 'not stored'],
     ...intakeFacts(definition),
     ['Records', numberText(records)],

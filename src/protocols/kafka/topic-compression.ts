@@ -1,10 +1,9 @@
 import { COMPRESSIONS } from '../../broker/topics/publish/checked-batch.js';
 import type { TopicConfig } from '../../broker/topics/streams/ports.js';
-import { CODEC } from '../../journal/batch/layout.js';
 import type { Compression } from '../../journal/ports.js';
 
 /** Every Kafka client reads gzip without a further package. KafkaJS and kafka-python need one for each other codec. */
-const USUAL: Compression = { codec: CODEC.gzip, level: null };
+const USUAL: Compression = { codec: COMPRESSIONS.gzip, level: null };
 
 /** The codec that `compression.type` names; null for `producer`. */
 export function namedCompressionOf(topicConfigs: readonly TopicConfig[]): Compression | null {
@@ -17,5 +16,5 @@ export function namedCompressionOf(topicConfigs: readonly TopicConfig[]): Compre
 /** How the journal compresses the small batches of a stream; undefined if it does not. */
 export function mergedCompressionOf(topicConfigs: readonly TopicConfig[]): Compression | undefined {
   const compression = namedCompressionOf(topicConfigs) ?? USUAL;
-  return compression.codec === CODEC.none ? undefined : compression;
+  return compression.codec === COMPRESSIONS.uncompressed ? undefined : compression;
 }

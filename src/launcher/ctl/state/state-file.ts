@@ -19,7 +19,8 @@ const HEAD = z.strictObject({
   version: z.literal(FILE_VERSION, `must be ${FILE_VERSION}, which is the format that this robust-ctl reads`),
   partial: z.boolean().default(false),
 });
-const { name: _name, tenant: _tenant, ...STREAM_SHAPE } = (STREAM_CREATE.asks as unknown as z.ZodObject).shape;
+/** A state file has the compression among its `topic_configs`. */
+const { name: _name, tenant: _tenant, compression: _compression, ...STREAM_SHAPE } = (STREAM_CREATE.asks as unknown as z.ZodObject).shape;
 const FORMS: Readonly<Record<StateKind, z.ZodObject>> = {
   ...STATE_FORMS,
   streams: z.strictObject({ ...STREAM_SHAPE, topic_configs: TEXT_TABLE }),

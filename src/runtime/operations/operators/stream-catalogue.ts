@@ -7,6 +7,7 @@ import { faultOfTemplate } from '../../../broker/topics/streams/key-template.js'
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
+import { compressionOf, withCompression } from '../../../metadata/catalogue/stream-compression.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../../metadata/catalogue/stream-intake.js';
 import { priorityOf, withPriority } from '../../../metadata/catalogue/stream-priority.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../../metadata/catalogue/stream-tier.js';
@@ -134,7 +135,8 @@ export class StreamCatalogue {
   /** @throws BrokerError RMQ-1022. */
   #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
     const { reader } = this.#catalogue;
-    const wish = withPriority(withIntake(withTier(stream, tierChangeOf(changes)), wanted), wanted.priority);
+    const stored = withCompression(withTier(stream, tierChangeOf(changes)), changes.compression);
+    const wish = withPriority(withIntake(stored, wanted), wanted.priority);
     const fault = faultOfRetainedPartitions(reader, wish) ?? this.faultOfTier(wish) ?? faultOfIntake(reader, wish);
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
@@ -219,7 +221,10 @@ export class StreamCatalogue {
     const partitions = known.origin === 'system' ? Math.max(known.partitions, plain.partitions) : plain.partitions;
     const wish = this.#withOptions({ ...plain, partitions, topicConfigs: withModeOf(known, []) }, wanted);
     const { id: _, ...current } = known;
-    if (isSame(current, wish)) return null;
+    // A Kafka client may have set the compression of a built-in stream.
+    const keepsCompression =
+      (known.origin === 'system' && wanted.compression === undefined) || compressionOf(known) === compressionOf(wish);
+    if (isSame(current, wish) && keepsCompression) return null;
     return { kind: 'change-stream', stream: wish, expected: null };
   }
 

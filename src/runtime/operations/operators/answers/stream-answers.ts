@@ -15,6 +15,7 @@ import {
 import { matchesGlob } from '../../../../base/glob.js';
 import { defaultSizeLimitOf } from '../../../../base/size-limit.js';
 import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
+import { compressionOf } from '../../../../metadata/catalogue/stream-compression.js';
 import { doubtOfTier } from '../../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../../serving/shard/questions.js';
 import { warningsOfChange, warningsOfStream } from '../routing-warnings.js';
@@ -73,7 +74,8 @@ function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<S
   const { tenant, origin } = stream;
   const records = parts.reduce((sum, part) => sum + part.records, 0);
   const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
-  return { name, tenant, partitions, storage, records, bytes, filters, readers: node.about().protocols, origin, settings };
+  const compression = compressionOf(stream);
+  return { name, tenant, partitions, storage, records, bytes, filters, readers: node.about().protocols, origin, compression, settings };
 }
 
 const named = ({ name, tenant }: StreamAsk): string => `stream "${name}"${tenant === 'default' ? '' : ` of tenant "${tenant}"`}`;
