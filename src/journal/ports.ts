@@ -208,6 +208,10 @@ export interface PartitionLog {
   prefetch(offset: Offset, bytesMax: number): Promise<void>;
   /** The first record with this timestamp or a later one; null if there is none. @throws StoreError busy. */
   offsetForTimestamp(timestampMs: number): { readonly offset: Offset; readonly timestampMs: number } | null;
+  /** Where a reader goes on whose read at this offset was `corrupt`: after the batch, or after the segment if its footers are damaged. */
+  offsetAfterDamage(offset: Offset): Offset;
+  /** A view of a batch that `read` is visiting, for a reader that takes it in several turns. It may be inflated already, and at any record. */
+  keptViewOf(batch: BatchView): BatchView;
   /** Calls back once when highWatermark passes `offset`. @returns what takes the waiter away. */
   whenPast(offset: Offset, done: () => void): () => void;
 }

@@ -212,7 +212,7 @@ function lastBatchOf(log: PartitionReader): Offset {
     first -= 1;
     log.read(first, 1, (batch) => {
       isFound = batch.baseOffset <= first && isCommitted(log, batch);
-      first = Math.min(first, batch.baseOffset);
+      if (!batch.isMerged) first = Math.min(first, batch.baseOffset); // A merged batch may have the messages of hours.
       return false;
     });
   }

@@ -1,7 +1,6 @@
 import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type SegmentId, type SegmentListing, StoreError } from '../../storage/ports.js';
-import type { EntryWindows } from '../merging/entry-windows.js';
 import { type MergeTools, SegmentMerges } from '../merging/segment-merges.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import { Cleaned } from './cleaned.js';
@@ -9,7 +8,7 @@ import { dirtyEndOf } from './dirty-end.js';
 import type { Lane } from './lane.js';
 import { LatestKeys } from './latest-keys.js';
 import type { Partition } from './partition.js';
-import { rewriteSegment } from './rewrite.js';
+import { type EntryStage, rewriteSegment } from './rewrite.js';
 import type { Sieve } from './rewritten-entry.js';
 import { oldestFirst } from './segment-order.js';
 import { surveySegment } from './segment-survey.js';
@@ -245,7 +244,7 @@ export class Compaction {
     from: SegmentId,
     latest: LatestKeys,
     pause: () => Promise<void> = this.#pause,
-    windows?: EntryWindows,
+    windows?: EntryStage,
   ): Promise<boolean> {
     if (this.#isClosed || !lane.pins.allowsRewrite || !lane.isSealed(from) || !lane.isCheckpointed(from)) return false;
     const before = bytesOf(lane, from);

@@ -148,6 +148,10 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#host.journal.directUploadsOf(this);
   }
 
+  get inflated(): InflatedBatches {
+    return this.#host.inflated;
+  }
+
   get writers(): Writers {
     return this.#host.writers;
   }

@@ -77,7 +77,7 @@ export function readPartition(
       status = 'corrupt';
       return false;
     }
-    return isRepeating && view.isMerged ? take(...restOf(view, runs, next)) : take(view, runs);
+    return isRepeating ? take(...restOf(view, runs, next)) : take(view, runs);
   });
   return isWhole ? status : 'corrupt';
 }
@@ -157,6 +157,17 @@ export function findByTime(partition: Partition, timestampMs: number): TimedOffs
     return search(view);
   });
   return found;
+}
+
+/** See `PartitionLog.offsetAfterDamage`. */
+export function findAfterDamage(partition: Partition, offset: Offset): Offset {
+  let after = partition.sealed.find(({ end }) => end > offset)?.end ?? partition.highWatermark;
+  const takeFirst = (_segment: number, _baseOffset: Offset, end: Offset): boolean => {
+    after = end;
+    return false;
+  };
+  unlessBusy(() => eachRow(partition, offset, takeFirst), false);
+  return Math.max(after, offset + 1);
 }
 
 /** Visits the remote batches from the one with `offset` to before `end`. @returns false if the visitor ended it. @throws NOT_LOADED. */

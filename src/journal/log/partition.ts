@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { BatchPlace } from '../../wire/batch-places.js';
+import type { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
 import { AT, readI32, readI64, setBaseOffset } from '../batch/layout.js';
 import { normalizeHead } from '../batch/seal.js';
@@ -12,7 +13,7 @@ import type { RemoteLog } from '../remote/remote-log.js';
 import type { BatchVisitor } from '../remote/remote-reader.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
 import type { Group } from './group.js';
-import { findByTime, prefetchPartition, readPartition, type TimedOffset } from './partition-reader.js';
+import { findAfterDamage, findByTime, prefetchPartition, readPartition, type TimedOffset } from './partition-reader.js';
 import { PendingBatch } from './pending-batch.js';
 import { forgetExpiredParts } from './remote-parts.js';
 import { Transactions } from './transactions.js';
@@ -203,6 +204,14 @@ export class Partition implements PartitionLog {
 
   offsetForTimestamp(timestampMs: number): TimedOffset | null {
     return findByTime(this, timestampMs);
+  }
+
+  offsetAfterDamage(offset: Offset): Offset {
+    return findAfterDamage(this, offset);
+  }
+
+  keptViewOf(batch: BatchView): BatchView {
+    return this.group.inflated.viewOf(this.key, batch);
   }
 
   whenPast(offset: Offset, done: () => void): () => void {

@@ -1,6 +1,5 @@
 import type { SegmentEntry, SegmentId, SegmentStore, StoreDone, StoreError, TableChange, WritableSegment } from '../../storage/ports.js';
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
-import type { EntryWindows } from '../merging/entry-windows.js';
 import { RecordBlocks } from '../merging/merged-blocks.js';
 import type { GroupId, PartitionKey } from '../ports.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
@@ -27,6 +26,11 @@ const LAST_SEGMENT_KEY: Uint8Array = Buffer.from('last-segment');
 /** Every segment is merged, so its portions are short enough not to show in the latency of messages. */
 const MERGE_PORTION_SHARE = 1 / 4;
 
+/** See ../merging/entry-windows.ts. */
+export interface EntryStage {
+  pass(entries: readonly SegmentEntry[], isLast: boolean): Promise<SegmentEntry[]>;
+}
+
 export interface RewriteTools {
   readonly store: SegmentStore;
   readonly segments: Segments;
@@ -34,7 +38,7 @@ export interface RewriteTools {
   /** Awaited between portions: others have their turns. */
   readonly pause: () => Promise<void>;
   /** Merges the batches on their way. Without it they stay as they are. */
-  readonly windows?: EntryWindows | undefined;
+  readonly windows?: EntryStage | undefined;
 }
 
 export interface RewriteNote {

@@ -8,7 +8,7 @@ import type { BatchSequences, Offset } from '../ports.js';
 const LEVEL = 1;
 
 /**
- * The records of a merged batch from an offset on, in memory of their own. The remote store and the disk merge batches at different
+ * The records of a merged or mergeable batch from an offset on, in memory of their own. The remote store and the disk merge batches at different
  * places, so code that goes from one to the other may have to begin within a batch.
  */
 export function restOf(batch: BatchView, sequences: BatchSequences, from: Offset): [BatchView, BatchSequences] {

@@ -33,11 +33,10 @@ export class EntryWindows {
     const complete: SegmentEntry[][] = [];
     for (const entry of entries) {
       this.takenBytes += entry.bytes.length;
-      // Links find a shared value by the index of its entry.
-      const staysAlone = hasValues(entry.bytes);
-      if (this.#window.length > 0 && (staysAlone || !this.#fits(entry))) complete.push(await this.#close());
-      if (staysAlone) complete.push([entry]);
-      else this.#add(entry);
+      if (this.#window.length > 0 && !this.#fits(entry)) complete.push(await this.#close());
+      this.#add(entry);
+      // Links find a shared value by the index of its entry, which only the last of a window keeps.
+      if (hasValues(entry.bytes)) complete.push(await this.#close());
     }
     if (isLast) complete.push(await this.#close());
     return complete.flat();

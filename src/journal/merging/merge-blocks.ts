@@ -20,8 +20,10 @@ const TIME_MS_MAX = 2 ** 50;
 export function mergeBlocks({ blocks, rules }: MergeTask): Uint8Array {
   const merged = new BlockWriter();
   const open = new Map<PartitionKey, MergedBatch>();
-  for (const block = new RecordBlocks(blocks, 0); block.next();) {
+  let end = 0;
+  for (const block = new RecordBlocks(blocks, 0); block.next(); end = block.to) {
     const { key, batch } = block;
+    if (block.from > end) merged.copy(blocks.subarray(end, block.from)); // Shared values.
     const rule = rules.get(key);
     if (rule !== undefined && block.to === block.batchEnd && isMergeable(batch, rule) && canBeCopied(batch)) {
       const target = open.get(key) ?? new MergedBatch(key, rule, merged);
@@ -32,6 +34,7 @@ export function mergeBlocks({ blocks, rules }: MergeTask): Uint8Array {
       merged.copy(blocks.subarray(block.from, block.to));
     }
   }
+  merged.copy(blocks.subarray(end));
   for (const target of open.values()) target.finish();
   return merged.take();
 }

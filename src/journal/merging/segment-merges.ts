@@ -7,7 +7,7 @@ import type { Partition } from '../log/partition.js';
 import type { SegmentUse } from '../log/sparse-segments.js';
 import { EntryWindows } from './entry-windows.js';
 import { isMergeable, mergeRuleOf } from './merge-rules.js';
-import { BlockWriter } from './merged-blocks.js';
+import { BlockWriter, RecordBlocks } from './merged-blocks.js';
 import type { MergeRule, MergeTask, Merging } from './ports.js';
 
 const SAMPLES = 8;
@@ -116,10 +116,12 @@ export class SegmentMerges {
       for (; taken < SAMPLES && (taken / SAMPLES) * partBytes < before + bytes; taken += 1) {
         const share = ((taken / SAMPLES) * partBytes - before) / bytes;
         const piece = readPiece(unmerged, first + Math.floor(share * (end - first)));
-        const { length } = piece.task.blocks;
-        const savedBytes = length === 0 ? 0 : length - (await this.#merge(piece.task)).length;
-        mergeable += piece.mergeableBytes / Math.max(1, piece.bytes) / SAMPLES;
-        saved += Math.min(savedBytes, piece.mergeableBytes) / Math.max(1, piece.bytes) / SAMPLES;
+        const { blocks } = piece.task;
+        const merged = blocks.length === 0 ? blocks : await this.#merge(piece.task);
+        // The result decides, because a rewrite that merges nothing would be repeated without end.
+        const mergedBytes = hasMergedBatch(merged) ? piece.mergeableBytes : 0;
+        mergeable += mergedBytes / Math.max(1, piece.bytes) / SAMPLES;
+        saved += Math.min(blocks.length - merged.length, mergedBytes) / Math.max(1, piece.bytes) / SAMPLES;
         await this.#rest((piece.bytes / this.#tools.rate()) * 1000);
       }
       before += bytes;
@@ -176,6 +178,11 @@ export class SegmentMerges {
     } else stop();
     return await promise;
   }
+}
+
+function hasMergedBatch(blocks: Uint8Array): boolean {
+  for (const block = new RecordBlocks(blocks, 0); block.next();) if (block.batch.isMerged) return true;
+  return false;
 }
 
 function readPiece({ partition, part, rule }: Unmerged, offset: number): { task: MergeTask; bytes: number; mergeableBytes: number } {

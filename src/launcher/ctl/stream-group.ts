@@ -186,7 +186,6 @@ export const STREAMS: VerbGroup = {
         'stream export orders --output orders.jsonl',
         'stream export orders | gzip > orders.jsonl.gz',
         "stream export mqtt --filter 'site/1/#' --from 2d --until 1d",
-        'stream export mqtt.retained',
       ],
       run: (call, [name], flags) =>
         exportStream(call, { name, tenant: flags.tenant }, { range: flags, wanted: wantedOf(flags), path: flags.output ?? null }),

@@ -98,6 +98,24 @@ test('merging: shared values and their links stay readable beside merged batches
   for (const partition of [0, 1]) assert.deepEqual(history.rig.read(2, partition), Array(20).fill(String(value)));
 });
 
+test('merging: segments whose every entry has a shared value are merged once', async () => {
+  const history = new History({ groupCount: 1 });
+  const values = Array.from({ length: 200 }, (_, at) => String(at).padEnd(4096));
+  for (const value of values) {
+    const batch = history.rig.journal.partition(2, 0, SETTINGS).openShared(history.rig.clock.nowMs(), Buffer.from(value));
+    batch.writer.append(history.rig.clock.nowMs(), null, 0, 0, Buffer.alloc(0), 0, 0, null, 0, 0);
+    batch.added(1);
+    await history.write(1);
+  }
+  const records = await history.readAll();
+  for (const isFirst of [true, false]) {
+    await history.restart();
+    await history.rig.elapse(SETTLE_MS);
+    assert.ok(isFirst ? history.merges > 0 && history.merges < history.disk.segments.size : history.merges === 0, `${history.merges}`);
+  }
+  assert.deepEqual([await history.readAll(), history.rig.read(2, 0)], [records, values]);
+});
+
 test('merging: a segment whose records do not shrink stays as it is', async () => {
   const history = new History();
   for (let commit = 0; commit < 100; commit += 1) {
@@ -214,6 +232,30 @@ test(`merging: the remote store gets merged batches also of the active segment, 
   remote.nowMs = () => history.rig.clock.nowMs();
   const bytes = PARTITIONS.reduce((sum, partition) => sum + history.partition(partition).bytes, 0);
   assert.ok((await expectEvicted(history, await history.readAll())) < bytes / 4);
+});
+
+test('merging: a read repeats no record where a remote batch ends within a local one that is not merged', async () => {
+  let overlaps = 0;
+  for (const commits of [230, 260, 290, 320]) {
+    const remote = new MemoryRemote();
+    const history = new History({ remote, tiering: { ...TIERING, objectBytes: 2 ** 24 }, merging: MERGING, segmentBytes: 500_000 });
+    remote.nowMs = () => history.rig.clock.nowMs();
+    history.settings = TIERED;
+    const values = Array.from({ length: 25 * commits }, (_, at) => String(at).padEnd(115));
+    for (let at = 0; at < values.length; at += 25) {
+      history.rig.append(STREAM, 0, values.slice(at, at + 25), 'k', TIERED);
+      await history.rig.settle();
+    }
+    await history.rig.elapse(2 * SETTLE_MS);
+    const records = await history.readAll();
+    assert.equal(records.length, values.length);
+    const { localStart } = history.partition(0);
+    history.partition(0).read(localStart - 1, 1, ({ lastOffset }) => {
+      if (lastOffset >= localStart && (lastOffset + 1) % 25 !== 0) overlaps += 1;
+      return false;
+    });
+  }
+  assert.ok(overlaps > 0);
 });
 
 test(`merging: an upload that goes on within a merged batch repeats no record ${SEED}`, async () => {

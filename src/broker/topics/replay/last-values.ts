@@ -1,6 +1,6 @@
 import { RateLimitedLog } from '../../../base/rate-limited-log.js';
 import { type Task, takeSteps, wait } from '../../../base/task.js';
-import type { GroupId, Offset, PartitionKey } from '../../../journal/ports.js';
+import type { GroupId, Offset } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { readLater } from '../../core/read-later.js';
 import type { ShardCore } from '../../core/shard-core.js';
@@ -21,6 +21,8 @@ const UNASKED_SHARE = 1 / 16;
 const OFFSETS_PER_ROW = 16;
 /** A partition with fewer new offsets is read again after a start. */
 export const SAVED_OFFSETS_MIN = 16_384;
+/** The search for the largest partition is repeated when that one has shrunk to this share. */
+const VICTIM_SHARE_LEFT = 15 / 16;
 const WARNING_RATE = { lines: 1, periodMs: 600_000 };
 
 export interface LastValueParts {
@@ -45,6 +47,9 @@ export class LastValues {
   /** The present round has left an asked partition behind. */
   #isHurried = false;
   #stepsLeft = 0;
+  /** The partition that loses topics while the memory is full, until it has shrunk to this size. */
+  #victim: PartitionValues | null = null;
+  #victimBytesMin = 0;
   /** The version of the logs at the last search for deleted streams. */
   #sweptVersion = -1;
 
@@ -154,17 +159,28 @@ export class LastValues {
   #follow(source: ReplayLog, values: PartitionValues, budget: ScanBudget): boolean | 'busy' {
     const bytesMax = this.#parts.limits().lastValuesBytesMax;
     const note: MessageVisitor = (topic, { offset, timestamp }) => {
-      if (values.note(topic, offset, timestamp) && this.#bytes > bytesMax) this.#makeRoom(values, source.log.key, bytesMax);
+      if (values.note(topic, offset, timestamp) && this.#bytes > bytesMax) this.#makeRoom(bytesMax);
       return true;
     };
     return unlessBusy(() => scanMessages(this.#context, source, values, budget, note), 'busy');
   }
 
-  /** Two topics may go for one that comes, so the memory also shrinks to a lowered limit. */
-  #makeRoom(values: PartitionValues, key: PartitionKey, bytesMax: number): void {
-    for (let evictions = 0; evictions < 2 && this.#bytes > bytesMax && values.count > 1; evictions += 1) values.evict();
+  /** The largest partition gives way, so that one tenant cannot take the room of the others. Two topics may go for one that comes. */
+  #makeRoom(bytesMax: number): void {
+    if (this.#victim === null || this.#victim.hasEnded || this.#victim.bytes <= this.#victimBytesMin) this.#chooseVictim();
+    const victim = this.#victim;
+    if (victim === null) return;
+    for (let evictions = 0; evictions < 2 && this.#bytes > bytesMax; evictions += 1) victim.evict();
     this.#warnings.warn('replay.last-values-full', 'mqtt.last_values_bytes is used up: $replay/last leaves out topics that are silent', {
-      partition: String(key),
+      partition: String(victim.key),
     });
+  }
+
+  #chooseVictim(): void {
+    let largest: PartitionValues | null = null;
+    for (const { partitions } of this.#groups.values())
+      for (const values of partitions.values()) if (values.bytes > (largest?.bytes ?? 0)) largest = values;
+    this.#victim = largest;
+    this.#victimBytesMin = (largest?.bytes ?? 0) * VICTIM_SHARE_LEFT;
   }
 }

@@ -9,6 +9,8 @@ import type { ReplayLog } from './ports.js';
 
 /** What a record costs beside its bytes. */
 const RECORD_COST_BYTES = 128;
+/** A batch with more records is read in several turns. */
+const TURN_RECORDS_MAX = 2048;
 
 /** Where a reader of one log goes on. */
 export interface ScanPlace {
@@ -42,29 +44,37 @@ export function scanMessages(
   const status = log.read(place.next, budget.bytes, (batch) => {
     if (batch.baseOffset >= end) return false;
     hasBatch = true;
-    let goesOn = true;
-    if (isCertain(log, batch))
-      eachRecord(batch, () => {
-        budget.bytes -= RECORD_COST_BYTES + batch.headersOffset + batch.headersLength - batch.keyOffset;
-        if (batch.offset < place.next) return true;
-        const topic = topicOfMessage(source, batch);
-        goesOn = topic === null || visit(topic, batch);
-        place.next = batch.offset + 1;
-        return goesOn;
-      });
-    else budget.bytes -= batch.byteLength;
-    if (goesOn) place.next = Math.max(place.next, batch.lastOffset + 1);
-    return goesOn && budget.bytes > 0;
+    const isWhole = !isCertain(log, batch) || scanBatch(source, batch, place, budget, visit);
+    if (isWhole) place.next = Math.max(place.next, batch.lastOffset + 1);
+    budget.bytes -= RECORD_COST_BYTES;
+    return isWhole && budget.bytes > 0;
   });
-  if (status !== 'ok')
+  if (status === 'corrupt') {
     context.log.warn('replay.gap', 'records cannot be read and are left out of a replay', {
       partition: log.key,
       offset: place.next,
       status,
     });
-  // Without a batch, compaction has removed everything up to the end.
-  if (status !== 'ok' || !hasBatch) place.next = end;
+    place.next = Math.min(end, log.offsetAfterDamage(place.next));
+  } else if (!hasBatch) place.next = end; // Compaction has removed everything up to the end.
   return place.next >= end;
+}
+
+/** @returns whether it has visited all messages. */
+function scanBatch(source: ReplayLog, batch: RecordBatch, place: ScanPlace, budget: ScanBudget, visit: MessageVisitor): boolean {
+  const isLong = batch.recordCount > TURN_RECORDS_MAX;
+  const record = isLong ? source.log.keptViewOf(batch) : batch;
+  if (record.index >= 0 && record.offset >= place.next) record.rewind();
+  let goesOn = true;
+  eachRecord(record, () => {
+    budget.bytes -= RECORD_COST_BYTES + record.headersOffset + record.headersLength - record.keyOffset;
+    if (record.offset < place.next) return true;
+    const topic = topicOfMessage(source, record);
+    goesOn = (topic === null || visit(topic, record)) && (!isLong || budget.bytes > 0);
+    place.next = record.offset + 1;
+    return goesOn;
+  });
+  return goesOn;
 }
 
 /** The topic under which a replay delivers the record; null if it is no message. */

@@ -28,6 +28,11 @@ interface OpenReplay {
   waiting: WaitingReplay | null;
 }
 
+interface Latest {
+  readonly place: ReplayPlaces[number];
+  readonly timestampMs: number;
+}
+
 /** Of one piece. */
 const SCAN_BYTES = 512 * 1024;
 const FRAMES_BYTES = 128 * 1024;
@@ -141,19 +146,19 @@ export class ReplayServer {
   }
 
   *#findLatest(question: ReplayRequest): Task<Replayed> {
-    const latest = new Map<string, { readonly place: ReplayPlaces[number]; readonly timestampMs: number }>();
+    const latest = new Map<string, Latest>();
     const places: [PartitionKey, Offset][] = [];
     for (const source of this.#sourcesOf(question)) {
       const { key } = source.log;
       const next = yield* this.#lastValues.find(source, question.filter, ({ topic, offset, timestampMs }) => {
         // A topic is in several partitions if its stream has grown, or its filter has moved to another stream.
-        const known = latest.get(topic);
-        if (known === undefined ? latest.size < TOPICS_MAX : known.timestampMs <= timestampMs)
-          latest.set(topic, { place: [key, offset], timestampMs });
+        if ((latest.get(topic)?.timestampMs ?? timestampMs) <= timestampMs) latest.set(topic, { place: [key, offset], timestampMs });
+        if (latest.size >= 2 * TOPICS_MAX) keepNewest(latest);
       });
       places.push([key, next]);
       if (isTurnSpent(this.#context)) yield;
     }
+    keepNewest(latest);
     const sorted = [...latest].sort(([, { place: left }], [, { place: right }]) => left[0] - right[0] || left[1] - right[1]);
     const latestTopics = sorted.map(([topic, { timestampMs }]) => [topic, timestampMs] as const);
     return { ...NOTHING_REPLAYED, places, latest: sorted.map(([, { place }]) => place), latestTopics };
@@ -190,6 +195,14 @@ export class ReplayServer {
     }
     return found.answer([]);
   }
+}
+
+/** Of more topics than an answer has room for, those are left out that have been silent longest. */
+function keepNewest(latest: Map<string, Latest>): void {
+  if (latest.size <= TOPICS_MAX) return;
+  const keptFromMs = Float64Array.from(latest.values(), ({ timestampMs }) => timestampMs).sort()[latest.size - TOPICS_MAX];
+  for (const [topic, { timestampMs }] of latest) if (timestampMs < keptFromMs) latest.delete(topic);
+  for (const [topic, { timestampMs }] of latest) if (latest.size > TOPICS_MAX && timestampMs === keptFromMs) latest.delete(topic);
 }
 
 /** Reads one piece. @throws StoreError busy; the places are then right after what was found. */

@@ -1,8 +1,7 @@
-import { isOfTheDisk, type Scanned } from '../../../broker/streams/committed-reader.js';
+import type { Scanned } from '../../../broker/streams/committed-reader.js';
 import type { BatchView } from '../../../journal/batch/batch-view.js';
-import type { Partition } from '../../../journal/log/partition.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
-import type { Offset, StreamId } from '../../../journal/ports.js';
+import type { StreamId } from '../../../journal/ports.js';
 import type { AskedShard, PageRecord, PartitionPage, PartitionPlace, RecordLook } from './questions.js';
 import { recordOf } from './record-fields.js';
 import { RecordSieve } from './record-sieve.js';
@@ -56,34 +55,12 @@ async function readPages({ journal, context, reader, replayLogs, inTurn }: Asked
       });
       if (page.from !== from) [status, next] = ['out-of-range', page.from];
       else if (page.busy) throw page.busy;
-      else if (page.isDamaged) [status, next] = ['corrupt', behindFault(log, next)];
+      else if (page.isDamaged) [status, next] = ['corrupt', log.offsetAfterDamage(next)];
       else if (hasRoom()) next = Math.max(next, page.next);
     }
     pages.push({ partition, status, start: log?.logStart ?? 0, end: log?.stableEnd ?? 0, next, scanned, records });
   }
   return pages;
-}
-
-/** Returns the offset after a damaged batch or segment, so that the operator is told of it once and not for each record. */
-function behindFault(partition: Partition, offset: Offset): Offset {
-  for (const { segment, first, end } of partition.sealed) {
-    if (end <= offset) continue;
-    let behind = end;
-    try {
-      partition.group.sealedRows(segment, partition.key, Math.max(offset, first), (_base, batchEnd) => {
-        behind = batchEnd;
-        return false;
-      });
-    } catch (error) {
-      if (!isOfTheDisk(error)) throw error;
-    }
-    return Math.max(behind, offset + 1);
-  }
-  for (const rows of partition.unsealed) {
-    const row = rows.rowAfter(offset);
-    if (row < rows.length) return Math.max(rows.ends.get(row), offset + 1);
-  }
-  return partition.highWatermark;
 }
 
 export const RECORD_QUERIES = [{ name: 'read', on: 'lanes', isRepeatable: true, run: readPages }] as const;

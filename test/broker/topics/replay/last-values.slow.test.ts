@@ -49,6 +49,13 @@ test('last values: a topic that has been silent for long keeps its value across 
   assert.deepEqual(await lastValues(broker, 'fleet/#', 'fleet/new'), ['fleet/new 0']);
 });
 
+test('last values: of more topics than an answer takes, the newest come', async (context) => {
+  const broker = await start(context);
+  await publish(broker, 52_000, (number) => `fleet/${number}`);
+  const lines = await lastValues(broker, 'fleet/+', 'fleet/51999');
+  assert.deepEqual([lines.length, lines.includes('fleet/0 0')], [50_000, false]);
+});
+
 test('last values: beyond their memory, old topics are left out with a warning', async (context) => {
   const broker = await start(context, 'mqtt.last_values_bytes=1MiB');
   await publish(broker, 10_000, (number) => `fleet/${number}`);
@@ -59,4 +66,12 @@ test('last values: beyond their memory, old topics are left out with a warning',
     broker.warnings.map(({ event }) => event),
     ['replay.last-values-full'],
   );
+  // Each shard has partitions of the default stream, so one of them shares its memory with the full one.
+  await publish(broker, 300, (number) => `other/${number}`);
+  const client = await mqtt.connectAsync(broker.url, { reconnectPeriod: 0 });
+  context.after(() => client.end(true));
+  const topics = new Set<string>();
+  client.on('message', (topic) => topics.add(topic));
+  await client.subscribeAsync('$replay/last/other/+', { qos: 0 });
+  await eventually('the smaller partitions keep all their topics', () => topics.size === 300, WAIT_MS);
 });

@@ -29,6 +29,7 @@ export const EXCUSED: Readonly<Record<string, string>> = {
   'It concerns sockets, which the simulator replaces.': `runtime.transport runtime.tls_engine cluster.port cluster.advertised mqtt.tcp mqtt.tls
     mqtt.ws mqtt.wss mqtt.listeners mqtt.bridges mqtt.output_high_mark mqtt.output_low_mark mqtt.output_bytes_max kafka.tcp kafka.tls amqp.tcp
     amqp.tls rocketmq.name_server rocketmq.broker rocketmq.grpc`,
+  'It only chooses a codec, or leaves batches as they are. test/journal/merging covers each value.': 'streams[].compression',
   'It depends on the real time and memory of a machine.': 'mqtt.overload journal.flush_deadline',
   'It is a name or a text that clients are told.': `node mqtt.response_information mqtt.redirect mqtt.redirect_when mqtt.reveal_denials
     amqp.product amqp.version rocketmq.cluster_name rocketmq.broker_name`,
