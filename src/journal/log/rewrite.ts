@@ -23,12 +23,15 @@ const NOTE_KEY: Uint8Array = Buffer.from('rewrite');
 const NOTE_BYTES = 16;
 /** The greatest number of a segment that was removed while it was the last, as a 64-bit float. Only a lane with copies has the row. */
 const LAST_SEGMENT_KEY: Uint8Array = Buffer.from('last-segment');
-/** Every segment is merged, so its portions are short enough not to show in the latency of messages. */
-const MERGE_PORTION_SHARE = 1 / 4;
 
-/** See ../merging/entry-windows.ts. */
+/** Makes the entries of the new segment. */
 export interface EntryStage {
-  pass(entries: readonly SegmentEntry[], isLast: boolean): Promise<SegmentEntry[]>;
+  /** Makes the portions smaller. */
+  readonly portionShare: number;
+  /** Takes what is left of the next entry, whose bytes are valid during the call. @returns false if `take` must come first. */
+  add(group: GroupId, index: number, entry: Uint8Array, sieve: Sieve, values: ValueSieve): boolean;
+  /** Returns the entries that are complete. @param isLast no more will be added. */
+  take(isLast: boolean): Promise<SegmentEntry[]>;
 }
 
 export interface RewriteTools {
@@ -124,25 +127,22 @@ async function copyEntries(
   sieve: Sieve,
 ): Promise<boolean> {
   const { windows } = tools;
-  const reader = new PortionReader(tools.segments, from, windows === undefined ? 1 : MERGE_PORTION_SHARE);
+  const stage = windows ?? oneByOne();
+  const reader = new PortionReader(tools.segments, from, stage.portionShare);
   const linked = new Set<string>();
   const values: ValueSieve = { onLink: (name) => linked.add(name), keeps: (name) => linked.has(name) };
   let knowsLinks = false;
   for (;;) {
-    const portion: SegmentEntry[] = [];
     let needsLinks = false;
     const status = reader.next((group, index, entry) => {
       const isLinkable = hasValues(entry);
       needsLinks = isLinkable && !knowsLinks;
       if (needsLinks) return false;
       // A split or the conversion to format 9 has put the other groups elsewhere. Only their shared values can be needed here.
-      if (!byId.has(group) && !isLinkable) return true;
-      const bytes = rewriteEntry(entry, group, index, sieve, values);
-      if (bytes !== null) portion.push({ group, index, bytes });
-      return true;
+      return (!byId.has(group) && !isLinkable) || stage.add(group, index, entry, sieve, values);
     });
     if (status === 'damaged') return false;
-    const entries = windows === undefined ? portion : await windows.pass(portion, status === 'end');
+    const entries = await stage.take(status === 'end');
     for (const entry of entries) {
       const kept = byId.get(entry.group);
       if (kept !== undefined) noteEntry(kept, entry);
@@ -158,6 +158,19 @@ async function copyEntries(
     }
     await tools.pause();
   }
+}
+
+function oneByOne(): EntryStage {
+  const entries: SegmentEntry[] = [];
+  return {
+    portionShare: 1,
+    add(group, index, entry, sieve, values) {
+      const bytes = rewriteEntry(entry, group, index, sieve, values);
+      if (bytes !== null) entries.push({ group, index, bytes });
+      return true;
+    },
+    take: async () => entries.splice(0),
+  };
 }
 
 /** Adds the rows of an entry of the new segment. */

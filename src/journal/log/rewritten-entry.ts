@@ -4,21 +4,22 @@ import { AT, ATTRIBUTE, CODEC } from '../batch/layout.js';
 import { recodeBatch, setAppendTime } from '../batch/recode.js';
 import { sealBatch } from '../batch/seal.js';
 import { BLOCK } from '../keeper.js';
+import { BlockWriter } from '../merging/merged-blocks.js';
 import { partitionKeyOf } from '../partition-key.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import {
   BLOCK_HEAD_BYTES,
   ENTRY_HEAD_BYTES,
   ENTRY_KIND,
+  type EntryHead,
   firstSequenceOf,
-  forEachBlock,
   hasMergedBatches,
   RECORDS_HEAD_BYTES,
   readU32,
+  readU48,
   sealEntry,
   spanOf,
   termOf,
-  writeU32,
 } from './entry.js';
 import type { LatestKeys } from './latest-keys.js';
 import { nameOfValue, readLink } from './value-links.js';
@@ -51,49 +52,52 @@ const writer = new BatchWriter();
 
 /** @returns the entry; null if nothing of it is left. */
 export function rewriteEntry(bytes: Uint8Array, group: number, index: number, sieve: Sieve, values: ValueSieve): Uint8Array | null {
-  let fresh = new Uint8Array(bytes.length);
-  let length = ENTRY_HEAD_BYTES;
-  let keptBatchEnd = 0;
-  const copyBlock = (from: number, to: number): void => {
-    const block = bytes.subarray(from - BLOCK_HEAD_BYTES, to);
-    if (length + block.length > fresh.length) fresh = grown(fresh, length + block.length);
-    fresh.set(block, length);
-    length += block.length;
-  };
-  forEachBlock(bytes, (kind, from, to) => {
-    if (kind === BLOCK.value && values.keeps(nameOfValue({ group, index, id: readU32(bytes, from) }))) copyBlock(from, to);
-    if (kind === BLOCK.link && from - BLOCK_HEAD_BYTES === keptBatchEnd) {
-      values.onLink(nameOfValue(readLink(bytes, from)));
-      copyBlock(from, to);
-    }
-    if (kind === BLOCK.sequences && from - BLOCK_HEAD_BYTES === keptBatchEnd) copyBlock(from, to);
-    if (kind !== BLOCK.records) return;
-    const key = partitionKeyOf(readU32(bytes, from), readU32(bytes, from + 4));
-    const batchFrom = from + RECORDS_HEAD_BYTES;
-    view.reset(bytes, batchFrom, to);
-    const end = view.lastOffset + 1;
-    if (end <= sieve.keptFrom(key)) return;
-    const batch = siftBatch(key, end, sieve) ?? bytes.subarray(batchFrom, to);
-    if (batch.length === 0) return;
-    const lengthAfter = length + BLOCK_HEAD_BYTES + RECORDS_HEAD_BYTES + batch.length;
-    if (lengthAfter > fresh.length) fresh = grown(fresh, lengthAfter); // Records may have been compressed better.
-    fresh[length] = BLOCK.records;
-    writeU32(fresh, length + 1, RECORDS_HEAD_BYTES + batch.length);
-    fresh.set(bytes.subarray(from, batchFrom), length + BLOCK_HEAD_BYTES);
-    fresh.set(batch, length + BLOCK_HEAD_BYTES + RECORDS_HEAD_BYTES);
-    length = lengthAfter;
-    keptBatchEnd = to;
-  });
-  if (length === ENTRY_HEAD_BYTES) return null;
-  const head = { place: { segment: 0, group, index }, term: termOf(bytes), firstSequence: firstSequenceOf(bytes), span: spanOf(bytes) };
-  sealEntry(fresh, length, { ...head, kind: hasMergedBatches(bytes) ? ENTRY_KIND.merged : ENTRY_KIND.rewritten });
-  return fresh.subarray(0, length);
+  const blocks = new BlockWriter(bytes.length);
+  siftBlocks(bytes, group, index, sieve, values, blocks);
+  return blocks.length === 0 ? null : entryOf(blocks.take(), rewrittenHeadOf(bytes, group, index));
 }
 
-function grown(bytes: Uint8Array, least: number): Uint8Array<ArrayBuffer> {
-  const longer = new Uint8Array(Math.max(least, bytes.length * 2));
-  longer.set(bytes);
-  return longer;
+export function rewrittenHeadOf(bytes: Uint8Array, group: number, index: number): EntryHead {
+  const kind = hasMergedBatches(bytes) ? ENTRY_KIND.merged : ENTRY_KIND.rewritten;
+  return { place: { segment: 0, group, index }, term: termOf(bytes), firstSequence: firstSequenceOf(bytes), span: spanOf(bytes), kind };
+}
+
+export function entryOf(blocks: Uint8Array, head: EntryHead): Uint8Array {
+  const bytes = new Uint8Array(ENTRY_HEAD_BYTES + blocks.length);
+  bytes.set(blocks, ENTRY_HEAD_BYTES);
+  sealEntry(bytes, bytes.length, head);
+  return bytes;
+}
+
+/** Appends what is left of the blocks of an entry. Every entry of a merged segment passes it, so blocks that stay cost no memory. */
+export function siftBlocks(bytes: Uint8Array, group: number, index: number, sieve: Sieve, values: ValueSieve, into: BlockWriter): void {
+  /** The blocks from here to the present one stay as they are, and have yet to be copied. */
+  let keptFrom = ENTRY_HEAD_BYTES;
+  let followsKeptBatch = false;
+  for (let at = ENTRY_HEAD_BYTES; at < bytes.length;) {
+    const kind = bytes[at];
+    const from = at + BLOCK_HEAD_BYTES;
+    const to = from + readU32(bytes, at + 1);
+    let stays: boolean = followsKeptBatch && (kind === BLOCK.link || kind === BLOCK.sequences);
+    let key: PartitionKey = 0;
+    let sifted: Uint8Array | null = null;
+    if (kind === BLOCK.records) {
+      key = partitionKeyOf(readU32(bytes, from), readU32(bytes, from + 4));
+      view.reset(bytes, from + RECORDS_HEAD_BYTES, to);
+      const end = view.lastOffset + 1;
+      sifted = end <= sieve.keptFrom(key) ? NOTHING : siftBatch(key, end, sieve);
+      stays = sifted === null;
+    } else if (kind === BLOCK.value) stays = values.keeps(nameOfValue({ group, index, id: readU32(bytes, from) }));
+    else if (kind === BLOCK.link && stays) values.onLink(nameOfValue(readLink(bytes, from)));
+    followsKeptBatch = kind === BLOCK.records && sifted !== NOTHING;
+    if (!stays) {
+      into.copy(bytes, keptFrom, at);
+      keptFrom = to;
+      if (sifted !== null && sifted !== NOTHING) into.addBatch(key, readU48(bytes, from + 8), sifted);
+    }
+    at = to;
+  }
+  into.copy(bytes, keptFrom, bytes.length);
 }
 
 const NOTHING = new Uint8Array(0);

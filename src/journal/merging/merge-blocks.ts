@@ -23,7 +23,7 @@ export function mergeBlocks({ blocks, rules }: MergeTask): Uint8Array {
   let end = 0;
   for (const block = new RecordBlocks(blocks, 0); block.next(); end = block.to) {
     const { key, batch } = block;
-    if (block.from > end) merged.copy(blocks.subarray(end, block.from)); // Shared values.
+    merged.copy(blocks, end, block.from); // Shared values.
     const rule = rules.get(key);
     if (rule !== undefined && block.to === block.batchEnd && isMergeable(batch, rule) && canBeCopied(batch)) {
       const target = open.get(key) ?? new MergedBatch(key, rule, merged);
@@ -31,10 +31,10 @@ export function mergeBlocks({ blocks, rules }: MergeTask): Uint8Array {
       target.add(batch, block.firstSequence);
     } else {
       open.get(key)?.finish();
-      merged.copy(blocks.subarray(block.from, block.to));
+      merged.copy(blocks, block.from, block.to);
     }
   }
-  merged.copy(blocks.subarray(end));
+  merged.copy(blocks, end, blocks.length);
   for (const target of open.values()) target.finish();
   return merged.take();
 }

@@ -131,12 +131,18 @@ export class RunWriter {
 /** Writes blocks into memory that grows. */
 export class BlockWriter {
   length = 0;
-  #bytes = new Uint8Array(0);
+  #bytes: Uint8Array;
+
+  /** @param expectedBytes it may be exceeded. */
+  constructor(expectedBytes = 0) {
+    this.#bytes = new Uint8Array(expectedBytes);
+  }
 
   /** Appends whole blocks. */
-  copy(blocks: Uint8Array): void {
-    const at = this.#reserve(blocks.length);
-    this.#bytes.set(blocks, at);
+  copy(blocks: Uint8Array, from: number, to: number): void {
+    if (from === to) return;
+    const at = this.#reserve(to - from);
+    this.#bytes.set(new Uint8Array(blocks.buffer, blocks.byteOffset + from, to - from), at);
   }
 
   /** Appends a batch whose sequences have no gaps. */
@@ -158,10 +164,9 @@ export class BlockWriter {
     this.#bytes.set(body, at + head.length);
   }
 
-  /** Returns the blocks with their memory, and starts again. */
+  /** Returns the blocks, which are valid until more are added, and starts again. */
   take(): Uint8Array {
     const blocks = this.#bytes.subarray(0, this.length);
-    this.#bytes = new Uint8Array(0);
     this.length = 0;
     return blocks;
   }
