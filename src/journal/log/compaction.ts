@@ -74,6 +74,7 @@ export class Compaction {
   }
 
   onTick(nowMs: number, room: DiskRoom): void {
+    for (const merges of this.#merges.values()) merges.onTick(room !== 'ample');
     if (this.#round !== null || this.#isClosed || (nowMs < this.#nextRoundMs && nowMs >= this.#nextRoundMs - ROUND_MS)) return;
     this.#nextRoundMs = nowMs + this.roundMs;
     this.#isWaiting = false;

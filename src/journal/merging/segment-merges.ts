@@ -17,6 +17,8 @@ const FILE_SHARE_MAX = 0.8;
 const MERGEABLE_SHARE_MIN = 1 / 8;
 /** The file of a segment without records has 12 KiB, so a smaller one than this cannot shrink. */
 const FILE_BYTES_MIN = 24 * 1024;
+/** At a peak it keeps this share of its rate. Niceness does not cover the shard's part of the work, nor cores that share their units. */
+const PEAK_RATE_SHARE = 1 / 8;
 /** A lane rewrites one segment at a time. So a merge that gets too little of the CPU gives up, and lets compaction go on for a while. */
 const LATE_MS = 30_000;
 const LATE_FACTOR = 4;
@@ -57,6 +59,7 @@ export class SegmentMerges {
   readonly #estimates = new Map<SegmentId, Estimate>();
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
+  #isDiskLow = false;
   /** Ends the present wait. */
   #interrupt: () => void = () => {};
 
@@ -68,6 +71,12 @@ export class SegmentMerges {
   get #mayWork(): boolean {
     const { clock, rate } = this.#tools;
     return !this.#isClosed && rate() > 0 && this.#lane.pins.allowsRewrite && clock.monotonicMs() >= this.#notBeforeMs;
+  }
+
+  /** The time that the present rate gives to this many bytes. */
+  #timeFor(bytes: number): number {
+    const { rate, merger } = this.#tools;
+    return (bytes * 1000) / (rate() * Math.max(PEAK_RATE_SHARE, this.#isDiskLow ? 1 : (merger.spareShare?.() ?? 1)));
   }
 
   /** The newest segment goes first, because it will be kept longest. @throws StoreError busy or closed. */
@@ -87,8 +96,13 @@ export class SegmentMerges {
       if (partBytes * estimate.mergeable < liveBytes * MERGEABLE_SHARE_MIN || !this.#isAlive(id)) continue;
       const bytes = liveBytes - partBytes * estimate.saved;
       // After a split, several lanes have the file, and its space is free only when all have rewritten their parts.
-      if (bytes * (this.#lane.store.linksOf?.(id) ?? 1) <= fileBytes * FILE_SHARE_MAX) yield this.#job(id, bytes, fileBytes);
+      if (bytes * (this.#lane.store.linksOf?.(id) ?? 1) <= fileBytes * FILE_SHARE_MAX) yield this.#job(id, bytes);
     }
+  }
+
+  /** On a low disk it runs at its full rate: it makes room, and other rewrites that would do so wait for it. */
+  onTick(isDiskLow: boolean): void {
+    this.#isDiskLow = isDiskLow;
   }
 
   close(): void {
@@ -122,22 +136,24 @@ export class SegmentMerges {
         const mergedBytes = hasMergedBatch(merged) ? piece.mergeableBytes : 0;
         mergeable += mergedBytes / Math.max(1, piece.bytes) / SAMPLES;
         saved += Math.min(blocks.length - merged.length, mergedBytes) / Math.max(1, piece.bytes) / SAMPLES;
-        await this.#rest((piece.bytes / this.#tools.rate()) * 1000);
+        await this.#rest(this.#timeFor(piece.bytes));
       }
       before += bytes;
     }
     return { mergeable, saved, partCount: parts.length };
   }
 
-  #job(id: SegmentId, bytes: number, fileBytes: number): MergeJob {
-    const { clock, rate } = this.#tools;
+  #job(id: SegmentId, bytes: number): MergeJob {
+    const { clock } = this.#tools;
     const windows = new EntryWindows(this.#lane.groups, (task) => this.#merge(task));
-    const startedMs = clock.monotonicMs();
-    let paced = { atMs: startedMs, bytes: 0 };
+    let paced = { atMs: clock.monotonicMs(), bytes: 0 };
+    let lateAtMs = paced.atMs + LATE_MS;
     const pause = async (): Promise<void> => {
       const nowMs = clock.monotonicMs();
-      if (nowMs - startedMs > LATE_MS + (LATE_FACTOR * fileBytes * 1000) / rate()) this.#notBeforeMs = nowMs + REST_MS;
-      await this.#rest(paced.atMs + ((windows.takenBytes - paced.bytes) / rate()) * 1000 - nowMs);
+      const portionMs = this.#timeFor(windows.takenBytes - paced.bytes);
+      lateAtMs += LATE_FACTOR * portionMs;
+      if (nowMs > lateAtMs) this.#notBeforeMs = nowMs + REST_MS;
+      await this.#rest(paced.atMs + portionMs - nowMs);
       paced = { atMs: clock.monotonicMs(), bytes: windows.takenBytes };
       if (!this.#isAlive(id)) throw new StoreError('closed', 'the records of the segment have expired');
     };

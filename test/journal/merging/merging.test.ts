@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
 import { CODEC } from '../../../src/journal/batch/layout.js';
+import { mergeBlocks } from '../../../src/journal/merging/merge-blocks.js';
 import type { MergeTask } from '../../../src/journal/merging/ports.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
@@ -144,18 +145,31 @@ for (const [name, [settings, merging]] of Object.entries(UNMERGED))
     assert.deepEqual([history.fileBytes, history.merges], [fileBytes, 0]);
   });
 
-test('merging: it pauses for as long as its rate demands', async () => {
-  const history = await written();
-  const { fileBytes } = history;
-  let pausedMs = 0;
-  const after: typeof SYSTEM_LOOP.after = (delayMs, run) => {
-    pausedMs += delayMs;
-    return SYSTEM_LOOP.after(0, run);
-  };
-  await history.restart({ merging: { ...MERGING, mergeRate: 1_000_000, loop: { ...SYSTEM_LOOP, after } } });
-  while (history.fileBytes > fileBytes / 3) await history.rig.elapse(1);
-  assert.ok(pausedMs > (0.6 * fileBytes) / 1000, `${pausedMs} ms for ${fileBytes} bytes`);
-});
+for (const [spareShare, bytesPerMs] of [
+  [1, 1000],
+  [0, 125],
+])
+  test(`merging: with a spare share of ${spareShare} it reads ${bytesPerMs} bytes in a millisecond`, async () => {
+    const history = await written();
+    const { fileBytes } = history;
+    let pausedMs = 0;
+    const after: typeof SYSTEM_LOOP.after = (delayMs, run) => {
+      pausedMs += delayMs;
+      return SYSTEM_LOOP.after(0, run);
+    };
+    await history.restart({
+      merging: {
+        merger: { merge: async (task) => mergeBlocks(task), spareShare: () => spareShare },
+        mergeRate: 1_000_000,
+        loop: { ...SYSTEM_LOOP, after },
+      },
+    });
+    while (history.fileBytes > fileBytes / 3) await history.rig.elapse(1);
+    assert.ok(
+      pausedMs > (0.6 * fileBytes) / bytesPerMs && pausedMs < (3 * fileBytes) / bytesPerMs,
+      `${pausedMs} ms for ${fileBytes} bytes`,
+    );
+  });
 
 test('merging: a backup and a stop do not wait for it, and leave no copy behind', async () => {
   const history = await written();

@@ -1,20 +1,27 @@
 import { fileURLToPath } from 'node:url';
 import type { Piscina } from 'piscina';
 import type { Logger } from '../../../base/logger.js';
+import { MACHINE } from '../../../base/machine.js';
 import type { Merger, MergeTask } from '../../../journal/merging/ports.js';
 
 /** The lowest priority: at a peak the thread gets only what the shards leave. */
 const NICE = 19;
 const IDLE_MS = 10_000;
+/** The node has all time to spare while it uses less than the first share of its processors, and none from the second on. */
+const CALM_SHARE = 0.4;
+const PEAK_SHARE = 0.7;
+const LOAD_PERIOD_MS = 250;
 const YOUNG_HEAP_MIB_MAX = 4;
 
 /** The thread that merges batches for the journals of one shard. It starts with a task, and ends when it is idle. */
 export class MergePool {
   #pool: Promise<Piscina<MergeTask, Uint8Array>> | null = null;
+  #load = { atMs: performance.now(), usage: process.cpuUsage(), spareShare: 1 };
 
   /** Each journal has at most three tasks at a time: one of a segment, and one of each upload. */
   mergerFor(log: Logger): Merger {
     return {
+      spareShare: () => this.#spareShare(),
       merge: async (task) => {
         try {
           this.#pool ??= openPool();
@@ -25,6 +32,17 @@ export class MergePool {
         }
       },
     };
+  }
+
+  #spareShare(): number {
+    const atMs = performance.now();
+    const before = this.#load;
+    if (atMs - before.atMs < LOAD_PERIOD_MS) return before.spareShare;
+    const { user, system } = process.cpuUsage(before.usage);
+    const share = (user + system) / 1000 / (atMs - before.atMs) / MACHINE.cpus;
+    const spareShare = Math.max(0, Math.min(1, (PEAK_SHARE - share) / (PEAK_SHARE - CALM_SHARE)));
+    this.#load = { atMs, usage: process.cpuUsage(), spareShare };
+    return spareShare;
   }
 }
 
