@@ -110,6 +110,8 @@ export class Lane implements GroupHost {
   rewriteTarget: SegmentId | null = null;
   /** By compaction, since the start. */
   segmentsRewritten = 0;
+  /** The size of all batches that were sent to the store since the start. */
+  bytesSent = 0;
   /** The commits that the store has refused since the start. */
   commitsLost = 0;
   readonly pins: LanePins = new LanePins();
@@ -238,6 +240,7 @@ export class Lane implements GroupHost {
     this.#flights.push({ commit, segment: active, groups, places, recordBytes });
     active.flights += 1;
     this.pending.sentBytes += recordBytes;
+    this.bytesSent += recordBytes;
     if (isRefused && this.#wasLost) queueMicrotask(() => this.#onDone(refusedBefore()));
     else active.segment.append(entries, (error) => this.#onDone(error));
     if (active.bytes >= this.#options.limits.segmentBytes) this.#rotate();

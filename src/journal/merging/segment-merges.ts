@@ -19,6 +19,7 @@ const MERGEABLE_SHARE_MIN = 1 / 8;
 const FILE_BYTES_MIN = 24 * 1024;
 /** At a peak it keeps this share of its rate. Niceness does not cover the shard's part of the work, nor cores that share their units. */
 const PEAK_RATE_SHARE = 1 / 8;
+const OUTRUN_FACTOR = 2;
 /** A lane rewrites one segment at a time. So a merge that gets too little of the CPU gives up, and lets compaction go on for a while. */
 const LATE_MS = 30_000;
 const LATE_FACTOR = 4;
@@ -60,6 +61,8 @@ export class SegmentMerges {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   #isDiskLow = false;
+  /** What the lane had written at the previous round. */
+  #sent = { atMs: 0, bytes: 0 };
   /** Ends the present wait. */
   #interrupt: () => void = () => {};
 
@@ -79,9 +82,18 @@ export class SegmentMerges {
     return (bytes * 1000) / (rate() * Math.max(PEAK_RATE_SHARE, this.#isDiskLow ? 1 : (merger.spareShare?.() ?? 1)));
   }
 
+  /** Whether a busy node writes to the lane so fast that merging would slow it and gain little. No merge begins then. */
+  #isOutrun(): boolean {
+    const { clock, merger } = this.#tools;
+    const before = this.#sent;
+    this.#sent = { atMs: clock.monotonicMs(), bytes: this.#lane.bytesSent };
+    const neededMs = this.#timeFor(this.#sent.bytes - before.bytes);
+    return (merger.spareShare?.() ?? 1) < 1 && neededMs > OUTRUN_FACTOR * (this.#sent.atMs - before.atMs);
+  }
+
   /** The newest segment goes first, because it will be kept longest. @throws StoreError busy or closed. */
   async *jobs(uses: readonly SegmentUse[]): AsyncGenerator<MergeJob> {
-    if (!this.#mayWork) return;
+    if (this.#isOutrun() || !this.#mayWork) return;
     const unmerged = this.#unmergedParts();
     for (const id of this.#estimates.keys()) if (!unmerged.has(id)) this.#estimates.delete(id);
     for (const { id, liveBytes, fileBytes } of uses.toReversed()) {

@@ -171,6 +171,19 @@ for (const [spareShare, bytesPerMs] of [
     );
   });
 
+test('merging: none begins while a busy node writes much faster than it could follow, and it catches up afterwards', async () => {
+  const merger = { merge: async (task: MergeTask) => mergeBlocks(task), spareShare: () => 0 };
+  const loop: typeof SYSTEM_LOOP = { ...SYSTEM_LOOP, after: (_delayMs, run) => SYSTEM_LOOP.after(0, run) };
+  const history = new History({ merging: { merger, mergeRate: 8000, loop } });
+  for (let second = 0; second < 30; second += 1) {
+    history.rig.append(STREAM, 0, Array(100).fill('a reading'.repeat(20)), 'k', GZIP);
+    await history.rig.settle();
+    await history.rig.elapse(1000);
+  }
+  assert.deepEqual([history.fileBytes > 0, history.merges], [true, 0]);
+  while (history.merges === 0) await history.rig.elapse(100);
+});
+
 test('merging: a backup and a stop do not wait for it, and leave no copy behind', async () => {
   const history = await written();
   const ids = [...history.disk.segments.keys()];

@@ -17,6 +17,8 @@ const LOOK_COST_BYTES = 512;
 const ASKED_STEPS = 16;
 /** The share of the memory that is used before any replay asks. */
 const UNASKED_SHARE = 1 / 16;
+/** Above this many records a second, partitions that no replay has asked for wait until the peak is over. */
+const UNASKED_RATE_MAX = 8000;
 /** A partition is saved when it has this many new offsets for each of its topics, so its rows add little to the writes. */
 const OFFSETS_PER_ROW = 16;
 /** A partition with fewer new offsets is read again after a start. */
@@ -47,6 +49,8 @@ export class LastValues {
   /** The present round has left an asked partition behind. */
   #isHurried = false;
   #stepsLeft = 0;
+  /** The sum of the ends of all logs in the last round, and whether it has grown faster than one step a tick could follow. */
+  #seen = { atMs: 0, offsets: 0, isOutrun: false };
   /** The partition that loses topics while the memory is full, until it has shrunk to this size. */
   #victim: PartitionValues | null = null;
   #victimBytesMin = 0;
@@ -103,11 +107,16 @@ export class LastValues {
   *#tendAll(): Task {
     const { logs } = this.#parts;
     this.#isHurried = false;
+    let offsets = 0;
     for (const source of logs.each()) {
+      if (source?.isForDevices === true) offsets += source.log.highWatermark;
       this.#budget.bytes -= LOOK_COST_BYTES;
       if (source !== null && source.log.highWatermark > 0) yield* this.#tend(source);
       if (this.#budget.bytes <= 0) yield;
     }
+    const atMs = this.#context.clock.monotonicMs();
+    const isOutrun = (offsets - this.#seen.offsets) * 1000 > UNASKED_RATE_MAX * (atMs - this.#seen.atMs);
+    this.#seen = { atMs, offsets, isOutrun };
     if (logs.version !== this.#sweptVersion) yield* this.#forgetDeleted();
   }
 
@@ -141,7 +150,7 @@ export class LastValues {
     const hasRoom = this.#bytes < this.#parts.limits().lastValuesBytesMax * UNASKED_SHARE;
     // Nothing is downloaded from the remote store for a replay that may never come.
     const isLocal = Math.max(values.next, log.logStart) >= log.localStart;
-    if (values.next < log.stableEnd && (isAsked || (hasRoom && isLocal))) {
+    if (values.next < log.stableEnd && (isAsked || (hasRoom && isLocal && !this.#seen.isOutrun))) {
       journal.lend(() => {
         const outcome = this.#follow(source, values, this.#budget);
         if (outcome === 'busy') void log.prefetch(values.next, STEP_BYTES);

@@ -6,7 +6,8 @@ import type { Merger, MergeTask } from '../../../journal/merging/ports.js';
 
 /** The lowest priority: at a peak the thread gets only what the shards leave. */
 const NICE = 19;
-const IDLE_MS = 10_000;
+/** A new thread compiles its code again, which the shards notice. So it waits for the next segment of a busy lane. */
+const IDLE_MS = 300_000;
 /** The node has all time to spare while it uses less than the first share of its processors, and none from the second on. */
 const CALM_SHARE = 0.4;
 const PEAK_SHARE = 0.7;
