@@ -9,8 +9,8 @@ const NICE = 19;
 /** A new thread compiles its code again, which the shards notice. So it waits for the next segment of a busy lane. */
 const IDLE_MS = 300_000;
 /** The node has all time to spare while it uses less than the first share of its processors, and none from the second on. */
-const CALM_SHARE = 0.4;
-const PEAK_SHARE = 0.7;
+const CALM_SHARE = 0.3;
+const PEAK_SHARE = 0.6;
 const LOAD_PERIOD_MS = 250;
 const YOUNG_HEAP_MIB_MAX = 4;
 
