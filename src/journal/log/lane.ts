@@ -112,6 +112,8 @@ export class Lane implements GroupHost {
   segmentsRewritten = 0;
   /** The size of all batches that were sent to the store since the start. */
   bytesSent = 0;
+  /** The node is busy, and writes so fast that merging would slow it and gain little. */
+  outrunsMerging = false;
   /** The commits that the store has refused since the start. */
   commitsLost = 0;
   readonly pins: LanePins = new LanePins();

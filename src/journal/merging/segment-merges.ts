@@ -17,9 +17,11 @@ const FILE_SHARE_MAX = 0.8;
 const MERGEABLE_SHARE_MIN = 1 / 8;
 /** The file of a segment without records has 12 KiB, so a smaller one than this cannot shrink. */
 const FILE_BYTES_MIN = 24 * 1024;
-/** At a peak it keeps this share of its rate. Niceness does not cover the shard's part of the work, nor cores that share their units. */
+/** At a peak it keeps this share of its rate. That follows 3,000 readings a second. */
 const PEAK_RATE_SHARE = 1 / 8;
+/** A busy lane begins no merge while it is written so much faster than that. */
 const OUTRUN_FACTOR = 2;
+const LOAD_PERIOD_MS = 2000;
 /** A lane rewrites one segment at a time. So a merge that gets too little of the CPU gives up, and lets compaction go on for a while. */
 const LATE_MS = 30_000;
 const LATE_FACTOR = 4;
@@ -61,7 +63,7 @@ export class SegmentMerges {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   #isDiskLow = false;
-  /** What the lane had written at the previous round. */
+  /** What the lane had written at the previous look. */
   #sent = { atMs: 0, bytes: 0 };
   /** Ends the present wait. */
   #interrupt: () => void = () => {};
@@ -82,18 +84,9 @@ export class SegmentMerges {
     return (bytes * 1000) / (rate() * Math.max(PEAK_RATE_SHARE, this.#isDiskLow ? 1 : (merger.spareShare?.() ?? 1)));
   }
 
-  /** Whether a busy node writes to the lane so fast that merging would slow it and gain little. No merge begins then. */
-  #isOutrun(): boolean {
-    const { clock, merger } = this.#tools;
-    const before = this.#sent;
-    this.#sent = { atMs: clock.monotonicMs(), bytes: this.#lane.bytesSent };
-    const neededMs = this.#timeFor(this.#sent.bytes - before.bytes);
-    return (merger.spareShare?.() ?? 1) < 1 && neededMs > OUTRUN_FACTOR * (this.#sent.atMs - before.atMs);
-  }
-
   /** The newest segment goes first, because it will be kept longest. @throws StoreError busy or closed. */
   async *jobs(uses: readonly SegmentUse[]): AsyncGenerator<MergeJob> {
-    if (this.#isOutrun() || !this.#mayWork) return;
+    if (this.#lane.outrunsMerging || !this.#mayWork) return;
     const unmerged = this.#unmergedParts();
     for (const id of this.#estimates.keys()) if (!unmerged.has(id)) this.#estimates.delete(id);
     for (const { id, liveBytes, fileBytes } of uses.toReversed()) {
@@ -114,7 +107,15 @@ export class SegmentMerges {
 
   /** On a low disk it runs at its full rate: it makes room, and other rewrites that would do so wait for it. */
   onTick(isDiskLow: boolean): void {
+    const { clock, merger } = this.#tools;
+    const before = this.#sent;
+    const atMs = clock.monotonicMs();
     this.#isDiskLow = isDiskLow;
+    if (atMs - before.atMs < LOAD_PERIOD_MS) return;
+    const { bytesSent: bytes } = this.#lane;
+    const isOutrun = this.#timeFor(bytes - before.bytes) > OUTRUN_FACTOR * (atMs - before.atMs);
+    this.#lane.outrunsMerging = isOutrun && (merger.spareShare?.() ?? 1) < 1;
+    this.#sent = { atMs, bytes };
   }
 
   close(): void {

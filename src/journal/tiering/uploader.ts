@@ -13,7 +13,7 @@ import type { TieringTools } from './tools.js';
 const UPLOADS_MAX = 2;
 /** It bounds the row of an object in the manifest. */
 const PARTS_MAX = 1000;
-/** With this many objects to upload, a group does not wait for the merging of its batches, which may get no CPU at a peak. */
+/** With this many objects to upload, a group does not wait for the merging of its batches. */
 const MERGED_LAG_MAX = 4;
 /** The memory of past uploads is given up after this time without one. */
 const POOL_IDLE_MS = 30_000;
@@ -114,7 +114,9 @@ export class Uploader {
     const ends = partitions.map(({ stableEnd }) => stableEnd);
     const { objectBytes } = limits();
     const hasTime = (): boolean =>
-      !this.isPressed && partitions.reduce((sum, { lagBytes }) => sum + lagBytes, 0) < objectBytes * MERGED_LAG_MAX;
+      !this.isPressed &&
+      !this.#tools.lanes.some(({ outrunsMerging }) => outrunsMerging) &&
+      partitions.reduce((sum, { lagBytes }) => sum + lagBytes, 0) < objectBytes * MERGED_LAG_MAX;
     const parts = await packParts(this.#tools, partitions, objectBytes, this.#pool, hasTime);
     if (parts.length === 0 || isClosed()) {
       this.#resting.add(group);

@@ -4,8 +4,8 @@ import type { Logger } from '../../../base/logger.js';
 import { MACHINE } from '../../../base/machine.js';
 import type { Merger, MergeTask } from '../../../journal/merging/ports.js';
 
-/** The lowest priority: at a peak the thread gets only what the shards leave. */
-const NICE = 19;
+/** The rate limits its work, not its priority. With a niceness of 19 the shards' p99 doubled, probably behind locks that it held. */
+const NICE = 1;
 /** A new thread compiles its code again, which the shards notice. So it waits for the next segment of a busy lane. */
 const IDLE_MS = 300_000;
 /** The node has all time to spare while it uses less than the first share of its processors, and none from the second on. */
