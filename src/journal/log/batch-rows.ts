@@ -15,7 +15,7 @@ export class BatchRows {
   records = 0;
   /** Of the batches. */
   bytes = 0;
-  /** By merging. */
+  /** How much smaller merging has made the batches. */
   savedBytes = 0;
 
   constructor(segment: SegmentId) {

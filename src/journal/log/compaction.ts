@@ -257,8 +257,7 @@ export class Compaction {
     lane.segmentsRewritten += 1;
     const facts = { segment: from, as: to, before, after: bytesOf(lane, to) };
     if (windows !== undefined) this.#log.info('journal.segment-compressed', 'a closed segment of the journal was compressed', facts);
-    else
-      this.#log.info('journal.segment-rewritten', 'a segment of the journal was written again without what nobody wants any more', facts);
+    else this.#log.info('journal.segment-rewritten', 'a segment of the journal was rewritten without its deleted records', facts);
     return true;
   }
 }

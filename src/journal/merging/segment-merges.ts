@@ -33,7 +33,7 @@ interface Unmerged {
   readonly rule: MergeRule;
 }
 
-/** What samples say of the unmerged parts of a segment. Both are shares of their bytes. */
+/** An estimate from samples of the unmerged parts of a segment. `mergeable` and `saved` are shares of their bytes. */
 interface Estimate {
   readonly mergeable: number;
   readonly saved: number;
@@ -63,7 +63,7 @@ export class SegmentMerges {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   #isDiskLow = false;
-  /** What the lane had written at the previous look. */
+  /** The bytes that the lane had written when its load was last measured. */
   #sent = { atMs: 0, bytes: 0 };
   /** Ends the present wait. */
   #interrupt: () => void = () => {};
@@ -78,6 +78,10 @@ export class SegmentMerges {
     return !this.#isClosed && rate() > 0 && this.#lane.pins.allowsRewrite && clock.monotonicMs() >= this.#notBeforeMs;
   }
 
+  get #mayBegin(): boolean {
+    return this.#mayWork && !this.#lane.outrunsMerging;
+  }
+
   /** The time that the present rate gives to this many bytes. */
   #timeFor(bytes: number): number {
     const { rate, merger } = this.#tools;
@@ -86,12 +90,12 @@ export class SegmentMerges {
 
   /** The newest segment goes first, because it will be kept longest. @throws StoreError busy or closed. */
   async *jobs(uses: readonly SegmentUse[]): AsyncGenerator<MergeJob> {
-    if (this.#lane.outrunsMerging || !this.#mayWork) return;
+    if (!this.#mayBegin) return;
     const unmerged = this.#unmergedParts();
     for (const id of this.#estimates.keys()) if (!unmerged.has(id)) this.#estimates.delete(id);
     for (const { id, liveBytes, fileBytes } of uses.toReversed()) {
       const parts = unmerged.get(id);
-      if (!this.#mayWork) return;
+      if (!this.#mayBegin) return;
       if (parts === undefined || !this.#lane.isSealed(id) || fileBytes < Math.min(FILE_BYTES_MIN, this.#lane.segmentBytes / 2)) continue;
       const partBytes = parts.reduce((sum, { part }) => sum + part.bytes, 0);
       if (partBytes < liveBytes * MERGEABLE_SHARE_MIN) continue;

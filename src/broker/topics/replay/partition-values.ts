@@ -17,7 +17,7 @@ import type { ScanPlace } from './scan-messages.js';
 export const VALUES_TABLE = 'last-values';
 export const PLACES_TABLE = 'last-value-places';
 
-/** As for retained messages. */
+/** The same limit applies to the topics of retained messages. */
 const LEVELS_MAX = 256;
 /** The memory of a topic with its row, beside its text and its levels. */
 const TOPIC_BYTES = 200;

@@ -7,7 +7,7 @@ import { topicOf } from '../messages/record.js';
 import { isReservedTopic } from '../names/topic-syntax.js';
 import type { ReplayLog } from './ports.js';
 
-/** What a record costs beside its bytes. */
+/** Each record counts this much against the budget, in addition to its size. */
 const RECORD_COST_BYTES = 128;
 /** A batch with more records is read in several turns. */
 const TURN_RECORDS_MAX = 2048;

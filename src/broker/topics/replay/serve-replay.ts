@@ -197,7 +197,7 @@ export class ReplayServer {
   }
 }
 
-/** Of more topics than an answer has room for, those are left out that have been silent longest. */
+/** If there are too many topics for one answer, removes those that have been silent longest. */
 function keepNewest(latest: Map<string, Latest>): void {
   if (latest.size <= TOPICS_MAX) return;
   const keptFromMs = Float64Array.from(latest.values(), ({ timestampMs }) => timestampMs).sort()[latest.size - TOPICS_MAX];

@@ -49,7 +49,7 @@ export interface RecordLook {
   readonly key: string;
   /** Only records with this text in their key, headers or value. Empty: any. */
   readonly search: string;
-  /** Only records whose MQTT topic matches this filter. Empty or missing: any. */
+  /** Only records whose MQTT topic matches this filter. Without a filter, all records. */
   readonly filter?: string;
   /** Of the key, of the value, and of all headers: what is longer is cut. */
   readonly fieldBytesMax: number;
@@ -75,7 +75,7 @@ export interface StreamCounts extends StreamTotals {
   readonly appended: number;
   /** Bytes of the copies that are kept for MQTT sessions (broker/topics/publish/copies.ts). Counted only when all streams are asked for. */
   readonly copyBytes: number;
-  /** What compression saves of the local records. Counted like `copyBytes`, and missing from a node of 0.11. */
+  /** Bytes that compression has saved on the local disk. Counted like `copyBytes`. A node of 0.11 does not send it. */
   readonly savedBytes?: number;
 }
 
