@@ -14,7 +14,7 @@ interface Host {
 
 interface Waiter {
   readonly sinceMs: number;
-  readonly onStalled: () => void;
+  readonly onAnswer: (isStalled: boolean) => void;
   readonly isWanted: () => boolean;
 }
 
@@ -24,6 +24,8 @@ export class Stalls {
   /** Oldest first. */
   readonly #waiters = new Set<Waiter>();
   readonly #asked = new Set<GroupId>();
+  /** The groups whose last answer was that they are stalled. */
+  readonly #stalled = new Set<GroupId>();
 
   constructor(host: Host) {
     this.#host = host;
@@ -34,8 +36,18 @@ export class Stalls {
    * @param isWanted false ends the wait, for a caller whose commit will never be reported.
    * @returns a function that ends the wait.
    */
-  wait(onStalled: () => void, isWanted: () => boolean = () => true): () => void {
-    const waiter: Waiter = { sinceMs: this.#host.nowMs, onStalled, isWanted };
+  wait(onStalled: () => void, isWanted: () => boolean): () => void {
+    const end = this.watch((isStalled) => {
+      if (!isStalled) return;
+      end();
+      onStalled();
+    }, isWanted);
+    return end;
+  }
+
+  /** Like `wait`, but goes on after a stall, and so also reports when all disks have room again. */
+  watch(onAnswer: (isStalled: boolean) => void, isWanted: () => boolean = () => true): () => void {
+    const waiter: Waiter = { sinceMs: this.#host.nowMs, onAnswer, isWanted };
     this.#waiters.add(waiter);
     return () => this.#waiters.delete(waiter);
   }
@@ -47,14 +59,18 @@ export class Stalls {
       if (!waiter.isWanted()) this.#waiters.delete(waiter);
     }
     const [oldest] = this.#waiters;
-    if (oldest === undefined || !this.#isLate(oldest)) return;
+    if (oldest === undefined || !this.#isLate(oldest)) {
+      this.#stalled.clear();
+      return;
+    }
     for (const group of peers.leaders) {
       if (this.#asked.has(group)) continue;
       this.#asked.add(group);
       peers.ask(IS_STALLED, group, null, (isStalled) => {
         this.#asked.delete(group);
-        if (isStalled !== true) return;
-        for (const waiter of this.#waiters) if (this.#isLate(waiter) && this.#waiters.delete(waiter)) waiter.onStalled();
+        if (isStalled === true) this.#stalled.add(group);
+        else if (!this.#stalled.delete(group) || this.#stalled.size > 0) return;
+        for (const waiter of this.#waiters) if (this.#isLate(waiter)) waiter.onAnswer(isStalled === true);
       });
     }
   }

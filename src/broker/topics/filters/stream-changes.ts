@@ -189,8 +189,8 @@ export class StreamChanges {
     const { revision } = versions;
     const preparesWideStreams = versions.hasWideStreams && features.has('wide-streams');
     const returns = this.#returns;
-    const endWait = this.stalls.wait(() => {
-      this.isStalled = true;
+    const endWait = this.stalls.watch((isStalled) => {
+      this.isStalled = isStalled;
     });
     const activate = (): void => {
       endWait();

@@ -71,10 +71,12 @@ export class RemoteAppends implements AppendLink {
     const context = this.#context;
     const publishers = new Set<TopicConnection>();
     for (const run of this.#unanswered.takeAll(({ group }) => this.#ownerOf(group) === shard)) {
-      const { connection = null, isPassing = false, ackQos = 0 } = run.receipt ?? {};
+      const { connection = null, session = null, isPassing = false, ackQos = 0 } = run.receipt ?? {};
       this.#doubtful.delete(run.ticket);
       const mayRepeat = this.#unsent.delete(run.ticket) || !(isPassing || (ackQos === 2 && run.sessionUid === 0));
-      if (!mayRepeat) finish(context, run, APPENDED.failed);
+      // The client sends it again on its next connection. There a search for a QoS 2 message would not wait for this try.
+      const isAbandoned = ackQos > 0 && connection?.phase !== 'connected' && session !== null && session.durable !== null;
+      if (!mayRepeat || isAbandoned) finish(context, run, APPENDED.failed);
       else if (connection !== null && context.peers.isClustered) {
         publishers.add(connection);
         holdRun(context, run, 'unanswered', appendRun);

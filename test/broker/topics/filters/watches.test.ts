@@ -262,6 +262,12 @@ test('stream changes: a full disk is reported to those who wait for it, and the 
   rig.hasReserve = false;
   rig.passSecond();
   assert.ok(rig.changes.isStalled);
+  rig.hasReserve = true;
+  rig.passSecond();
+  assert.deepEqual([rig.changes.isStalled, rig.isMoving('jobs')], [false, true], 'there is room, and the change is only slow');
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.ok(rig.changes.isStalled);
   await rig.settle();
   assert.deepEqual([rig.changes.isStalled, rig.isMoving('jobs')], [false, false]);
 });
