@@ -75,3 +75,18 @@ test('last values: beyond their memory, old topics are left out with a warning',
   await client.subscribeAsync('$replay/last/other/+', { qos: 0 });
   await eventually('the smaller partitions keep all their topics', () => topics.size === 300, WAIT_MS);
 });
+
+test('last values: a viewer that has caught up gets the first message of a stream that is created later', async (context) => {
+  const broker = await start(context);
+  await publish(broker, 1, () => 'fleet/old');
+  const client = await mqtt.connectAsync(broker.url, { reconnectPeriod: 0 });
+  context.after(() => client.end(true));
+  const topics: string[] = [];
+  client.on('message', (topic) => topics.push(topic));
+  await client.subscribeAsync('$replay/last/+/+', { qos: 0 });
+  await eventually('the last value has come', () => topics.length === 1, WAIT_MS);
+  await said(broker, 'stream', 'create', 'later', '--filters', 'later/#', '--partitions', '1');
+  await publish(broker, 1, () => 'later/new');
+  await eventually('the new message has come', () => topics.length === 2, WAIT_MS);
+  assert.deepEqual(topics, ['fleet/old', 'later/new']);
+});
