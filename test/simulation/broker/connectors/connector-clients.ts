@@ -128,7 +128,7 @@ class CountingSource {
 
   #read(place: ReadPlace, values: string[], done: (values: readonly string[]) => void): void {
     this.#port.read({ tenant: OWNER.tenant, places: [place], bytesMax: 1 }, ([page]) => {
-      if (page !== null) values.push(...valuesIn(page.bytes));
+      if (page !== null) values.push(...valuesIn(page.bytes, page.from));
       if (page !== null && page.next >= page.end) done(values);
       else this.engine.context.later(() => this.#read({ ...place, from: page?.next ?? place.from }, values, done));
     });
@@ -177,10 +177,12 @@ class CountingSource {
   }
 }
 
-function* valuesIn(bytes: Uint8Array): Generator<string> {
+function* valuesIn(bytes: Uint8Array, from: number): Generator<string> {
   const batch = new BatchView();
   for (let at = 0; at < bytes.length; at += batch.byteLength) {
     batch.reset(bytes, at, at + readI32(bytes, at + AT.batchLength) + LENGTH_EXCLUDES);
-    while (batch.next()) yield String(Buffer.from(bytes.subarray(batch.valueOffset, batch.valueOffset + batch.valueLength)));
+    while (batch.next())
+      if (batch.offset >= from)
+        yield String(Buffer.from(batch.recordsBytes.subarray(batch.valueOffset, batch.valueOffset + batch.valueLength)));
   }
 }
