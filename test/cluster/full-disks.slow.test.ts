@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -14,7 +15,8 @@ const RESERVE_MIB = 32;
 const DISK_MIB = [260, 180, 140];
 // One shard: up to five nodes share one machine, and each lane takes 4 MiB of a small disk.
 const SETTINGS = ['runtime.shards=1', `journal.free_space_min=${RESERVE_MIB}MiB`, 'journal.segment_bytes=8MiB', 'alarms.hold=0s'];
-const PAYLOAD = 'x'.repeat(200_000);
+/** It cannot be compressed, also not with the messages before it. */
+const PAYLOAD = randomBytes(200_000);
 const TOPICS = 12;
 const OPTIONS = { skip: withoutMounts(), timeout: 5 * DEADLINE_MS };
 
@@ -24,10 +26,10 @@ function freeBytesOf({ dataPath }: ClusterNode): number {
 }
 
 /** Publishes one message to each topic. @returns the numbers of those that were acknowledged as stored. */
-async function publishRound(node: ClusterNode, prefix: string, first: number, payload: string): Promise<number[]> {
+async function publishRound(node: ClusterNode, prefix: string, first: number, payload: Buffer): Promise<number[]> {
   const client = await node.connect();
   const publish = (number: number): Promise<number[]> =>
-    client.publishAsync(`${prefix}/${number % TOPICS}`, `${number} ${payload}`, { qos: 1 }).then(
+    client.publishAsync(`${prefix}/${number % TOPICS}`, Buffer.concat([Buffer.from(`${number} `), payload]), { qos: 1 }).then(
       () => [number],
       () => [],
     );
@@ -78,7 +80,11 @@ function withFullDisks(cure: (cluster: Cluster, stored: readonly number[]) => Pr
     for (const node of cluster.members) assert.ok(freeBytesOf(node) > (RESERVE_MIB * MIB) / 4, `${node.name} keeps a reserve`);
     await expectReadable(cluster.members[2], stored);
     await cure(cluster, stored);
-    await eventually('messages are taken again', async () => (await publishRound(first, 'other', 0, '')).length === TOPICS, DEADLINE_MS);
+    await eventually(
+      'messages are taken again',
+      async () => (await publishRound(first, 'other', 0, Buffer.alloc(0))).length === TOPICS,
+      DEADLINE_MS,
+    );
     await cluster.healthy();
   });
 }

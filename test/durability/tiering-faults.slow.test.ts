@@ -58,7 +58,8 @@ async function startBehindProxy(context: TestContext): Promise<[BrokerProcess, F
   const settings = [...remote, `secret_access_key=${s3.secretAccessKey}`, 'cache_bytes=64MiB'].map(
     (setting) => `storage.remote.${setting}`,
   );
-  const broker = new BrokerProcess({ settings: [...TIERING, ...settings] });
+  // The tests count the bytes of records, and look for their payloads in the files.
+  const broker = new BrokerProcess({ settings: [...TIERING, 'journal.compression_rate=0', ...settings] });
   context.after(async () => {
     await broker.dispose();
     await proxy.stop();

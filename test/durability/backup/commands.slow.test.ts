@@ -29,7 +29,8 @@ const COUNT = 2500;
 
 async function brokerWithHistory(context: TestContext, ...streamFlags: string[]): Promise<BrokerProcess> {
   const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS);
-  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', ...streamFlags);
+  const flags = ['--compression', 'uncompressed', ...streamFlags]; // The tests need a backup of many MiB.
+  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', ...flags);
   await publish(broker, 0, COUNT);
   return broker;
 }

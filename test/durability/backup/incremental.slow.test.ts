@@ -18,7 +18,7 @@ const INCREMENTS = countOf('INCREMENTS', 10);
 /** PACE_MS=1 gives a heavy load. */
 const PACE_MS = countOf('PACE_MS', 40);
 const MIB = 2 ** 20;
-const CREATE_HISTORY = ['stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1'];
+const CREATE_HISTORY = ['stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--compression', 'uncompressed'];
 
 test(`backup: a chain of ${INCREMENTS} increments under load restores all that was acknowledged, and names a bad link`, async (context) => {
   const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS, 'runtime.shards=3');

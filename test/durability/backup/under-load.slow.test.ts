@@ -25,7 +25,7 @@ function expectRestored(file: string, owed: readonly number[]): Promise<void> {
 /** The lane with most of the data moves to another node during the backup, and that node is killed later. @returns what is owed. */
 async function backUpWhileLeadersChange(cluster: Cluster, chains: Chains, file: string): Promise<number[]> {
   const [own] = cluster.members;
-  await said(own, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1');
+  await said(own, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--compression', 'uncompressed');
   await publish(own, 0, 2500);
   const owed = await chains.during(async () => {});
   const { bytes: wholeBytes } = await read(own, 'backup', `${file}-whole`);

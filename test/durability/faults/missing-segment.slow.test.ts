@@ -14,9 +14,9 @@ const COUNT = 700;
 
 /** Starts a node with one lane, and fills several segments. */
 async function startFilled(context: TestContext): Promise<BrokerProcess> {
-  // One shard: the records are in lane 0.
+  // One shard: the records are in lane 0. Compression would replace the files that the tests remove.
   const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'journal.segment_bytes=1MiB');
-  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1');
+  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--compression', 'uncompressed');
   await publish(broker, 0, COUNT);
   return broker;
 }
