@@ -14,7 +14,7 @@ interface Host {
 
 interface Waiter {
   readonly sinceMs: number;
-  readonly onAnswer: (isStalled: boolean) => void;
+  readonly onStalled: () => void;
   readonly isWanted: () => boolean;
 }
 
@@ -32,22 +32,31 @@ export class Stalls {
     host.peers.serve(IS_STALLED, (_request, call) => call.answer(!host.journal.hasReserve));
   }
 
+  /** Someone has waited long, and a disk was full when its group last answered. */
+  get isStalled(): boolean {
+    return this.#stalled.size > 0 && this.#hasLateWaiter;
+  }
+
+  get #hasLateWaiter(): boolean {
+    const [oldest] = this.#waiters;
+    return oldest !== undefined && this.#isLate(oldest);
+  }
+
   /**
    * @param isWanted false ends the wait, for a caller whose commit will never be reported.
    * @returns a function that ends the wait.
    */
   wait(onStalled: () => void, isWanted: () => boolean): () => void {
-    const end = this.watch((isStalled) => {
-      if (!isStalled) return;
+    const end = this.watch(() => {
       end();
       onStalled();
     }, isWanted);
     return end;
   }
 
-  /** Like `wait`, but goes on after a stall, and so also reports when all disks have room again. */
-  watch(onAnswer: (isStalled: boolean) => void, isWanted: () => boolean = () => true): () => void {
-    const waiter: Waiter = { sinceMs: this.#host.nowMs, onAnswer, isWanted };
+  /** Like `wait`, but goes on after a stall, and so keeps `isStalled` up to date. */
+  watch(onStalled: () => void = () => {}, isWanted: () => boolean = () => true): () => void {
+    const waiter: Waiter = { sinceMs: this.#host.nowMs, onStalled, isWanted };
     this.#waiters.add(waiter);
     return () => this.#waiters.delete(waiter);
   }
@@ -58,19 +67,21 @@ export class Stalls {
       if (!this.#isLate(waiter)) break;
       if (!waiter.isWanted()) this.#waiters.delete(waiter);
     }
-    const [oldest] = this.#waiters;
-    if (oldest === undefined || !this.#isLate(oldest)) {
+    if (!this.#hasLateWaiter) {
       this.#stalled.clear();
       return;
     }
+    // After a split, other groups may answer for the lanes.
+    for (const group of this.#stalled) if (!peers.leaders.includes(group)) this.#stalled.delete(group);
     for (const group of peers.leaders) {
       if (this.#asked.has(group)) continue;
       this.#asked.add(group);
       peers.ask(IS_STALLED, group, null, (isStalled) => {
         this.#asked.delete(group);
-        if (isStalled === true) this.#stalled.add(group);
-        else if (!this.#stalled.delete(group) || this.#stalled.size > 0) return;
-        for (const waiter of this.#waiters) if (this.#isLate(waiter)) waiter.onAnswer(isStalled === true);
+        this.#stalled.delete(group);
+        if (isStalled !== true) return;
+        this.#stalled.add(group);
+        for (const waiter of this.#waiters) if (this.#isLate(waiter)) waiter.onStalled();
       });
     }
   }

@@ -64,9 +64,7 @@ export class StreamChanges {
   /** Set once by the engine: a revision has become active, and held publishes may go on. */
   onActive: () => void = () => {};
   readonly stalls: Stalls;
-  /** A full disk keeps a change from becoming active, so publishes to moving topics are refused instead of held. */
-  isStalled = false;
-  /** A lane that is down keeps a change from becoming active, with the same effect. */
+  /** A lane that is down keeps a change from becoming active, so publishes to moving topics are refused instead of held. */
   isBlocked = false;
   readonly #context: Host;
   readonly #search: ActiveVersionSearch;
@@ -106,6 +104,11 @@ export class StreamChanges {
       },
     });
     context.peers.fences.beforeLifting((done) => askAll(this.#homes, (home, settle) => this.#whenPlaced(home, settle, settle), done));
+  }
+
+  /** A full disk keeps a change from becoming active, with the same effect as `isBlocked`. */
+  get isStalled(): boolean {
+    return this.stalls.isStalled;
   }
 
   /** No start has made any streams active yet, so the data is new or was just converted. */
@@ -189,13 +192,10 @@ export class StreamChanges {
     const { revision } = versions;
     const preparesWideStreams = versions.hasWideStreams && features.has('wide-streams');
     const returns = this.#returns;
-    const endWait = this.stalls.watch((isStalled) => {
-      this.isStalled = isStalled;
-    });
+    const endWait = this.stalls.watch();
     const activate = (): void => {
       endWait();
       if (versions.activate(revision)) {
-        if (versions.isSettled) this.isStalled = false;
         for (const home of this.#homes) {
           writeActive(home, revision);
           if (preparesWideStreams && !hasWideRow(home)) home.table(STREAMS_TABLE).put(WIDE, Uint8Array.of(1));

@@ -272,6 +272,30 @@ test('stream changes: a full disk is reported to those who wait for it, and the 
   assert.deepEqual([rig.changes.isStalled, rig.isMoving('jobs')], [false, false]);
 });
 
+test('stream changes: refusals end when the disk has room, also if a second change began while it was full', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  const change = async (streams: readonly StreamDefinition[]): Promise<(() => void)[]> => {
+    const untold: (() => void)[] = [];
+    rig.untold = untold;
+    rig.change(streams);
+    rig.watches.watch(rig.want('jobs'), 'jobs', NO_CURSORS, () => {});
+    rig.changes.onChange();
+    await rig.settle();
+    return untold;
+  };
+  const first = await change(AFTER);
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.ok(rig.changes.isStalled);
+  await change([...AFTER, stream(3, 'orders')]);
+  rig.hasReserve = true;
+  for (const done of first) done();
+  await rig.settle();
+  rig.changes.onTick();
+  rig.passSecond();
+  assert.deepEqual([rig.changes.isStalled, rig.isMoving('orders')], [false, true]);
+});
+
 test('stream changes: a start between the two steps holds every topic until it has finished the change', async () => {
   const disk = new MemoryDisk();
   await FilterRig.start(disk, BEFORE, 'jobs');
