@@ -142,7 +142,7 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     reason: 'not-stored',
     of: 'publish',
     sentence:
-      'it could not be stored, because the disk is full or failed or the shard that stores it was restarting; its publisher got an error',
+      'it could not be stored, because the disk is full or failed or the shard that stores it was restarting; its publisher got an error or had left',
     settings: ['journal.free_space_min'],
   },
   linkFull: {

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { DROP } from '../../../src/telemetry/metrics/drops.js';
 import { DIST, mutate } from '../find-mutants.js';
 import { mayNeverBeStored } from './checkers/full-disk.js';
 import { drawPlan } from './draw-plan.js';
@@ -71,6 +72,26 @@ test('simulated broker: QoS 2 arrives once if its publisher reconnects, its topi
     const { failures, history } = await play({ ...drawn, profiles: { watcher: profile, writer: profile }, steps });
     assert.deepEqual([failures, history.subscriptions[0].received.size], [[], 13]);
   }
+});
+
+test('simulated broker: what a killed shard had not stored is counted, also if its publisher has left', async () => {
+  const profile = { version: 5, isPersistent: true, latencyMs: 0.5, receiveMax: 1000, will: null } as const;
+  const publish = { kind: 'publish', client: 'writer', qos: 1, count: 1, manner: 'plain' } as const;
+  let counted = 0;
+  for (const shard of [0, 1, 2]) {
+    const steps: Step[] = [
+      { atMs: 600, ...publish, topic: 't/0' },
+      { atMs: 1000, kind: 'pause-shard', shard, forMs: 5000 },
+      ...Array.from({ length: 12 }, (_, at) => ({ atMs: 1010, ...publish, topic: `t/${at}` })),
+      { atMs: 1100, kind: 'hop', client: 'writer', how: 'silent', awayMs: 100 },
+      { atMs: 1500, kind: 'kill-shard', shard },
+    ];
+    const drawn = drawPlan(4, { faults: ['kill-shard'], shards: 3 });
+    const { failures, history } = await play({ ...drawn, profiles: { writer: profile }, steps });
+    assert.deepEqual(failures, []);
+    for (const { counts } of history.counters.flatMap(({ metrics }) => metrics)) counted += counts[DROP.notStored];
+  }
+  assert.ok(counted > 0 && counted <= 24, `${counted} messages were counted`);
 });
 
 test('simulated broker: shrinking leaves only the steps that a failure needs', async () => {

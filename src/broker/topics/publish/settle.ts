@@ -134,12 +134,11 @@ function acknowledge(connection: TopicConnection, receipt: Receipt): void {
 function refuse(context: ShardContext, connection: TopicConnection, receipt: Receipt, { outcome, refusal }: ReceiptException): void {
   const { count, slab, offset } = receipt;
   forgetReceived(receipt);
-  if (connection.phase !== 'connected') return;
   // The check of a schema has counted its own refusal, and so has the store of retained messages.
-  if (refusal !== CAUSE.payloadInvalid && !isStored(outcome)) {
-    context.counts[DROP.notStored] += count;
-    if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
-  }
+  const isUncounted = refusal !== CAUSE.payloadInvalid && !isStored(outcome);
+  if (isUncounted) context.counts[DROP.notStored] += count;
+  if (connection.phase !== 'connected') return;
+  if (isUncounted && slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
   connection.refuse(receipt, refusal !== CAUSE.none ? refusal : outcome === APPENDED.full ? CAUSE.quotaExceeded : CAUSE.notStored);
 }
 
