@@ -156,7 +156,7 @@ export class BrokerEngine {
     parts.journal.keepFor(this.#readers);
     this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, isDeleted: true, filter: '#' }));
     this.replayLogs = parts.replayLogs;
-    this.#replays = new ReplayServer(context, parts.replayLogs, parts.savedOffsetsMin);
+    this.#replays = new ReplayServer(context, parts.replayLogs, parts.lastValuePacing);
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
     this.#marks = new PushMarker(context);

@@ -41,7 +41,7 @@ import type { BatchRequest, RunAppends, StoredBatch } from './publish/ports.js';
 import type { Publishes } from './publish/publishes.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
-import type { ReplayLogs } from './replay/ports.js';
+import type { LastValuePacing, ReplayLogs } from './replay/ports.js';
 import type { RetainedStream } from './retained/outgoing-batches.js';
 import { ClusterRoutes } from './routes/cluster/cluster-routes.js';
 import type { Deliveries, Plans } from './routes/ports.js';
@@ -81,8 +81,7 @@ export interface BrokerParts {
   readonly accessEvents?: AccessEvents;
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
-  /** Replaces `SAVED_OFFSETS_MIN` of replay/last-values.ts. The simulator sets it, because its runs have few messages. */
-  readonly savedOffsetsMin?: number | undefined;
+  readonly lastValuePacing?: LastValuePacing | undefined;
   readonly storageUse: StorageUse;
   readonly features: Features;
   /** Where the retained message of a topic is kept, and all those places. */

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { EventLoop, Timer } from '../../base/event-loop.js';
+import { GrowthMeter } from '../../base/growth-meter.js';
 import { type SegmentId, StoreError } from '../../storage/ports.js';
 import type { SealedPart } from '../log/batch-rows.js';
 import type { Lane } from '../log/lane.js';
@@ -63,8 +64,7 @@ export class SegmentMerges {
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   #isDiskLow = false;
-  /** The bytes that the lane had written when its load was last measured. */
-  #sent = { atMs: 0, bytes: 0 };
+  readonly #written = new GrowthMeter(LOAD_PERIOD_MS);
   /** Ends the present wait. */
   #interrupt: () => void = () => {};
 
@@ -112,14 +112,11 @@ export class SegmentMerges {
   /** On a low disk it runs at its full rate: it makes room, and other rewrites that would do so wait for it. */
   onTick(isDiskLow: boolean): void {
     const { clock, merger } = this.#tools;
-    const before = this.#sent;
-    const atMs = clock.monotonicMs();
     this.#isDiskLow = isDiskLow;
-    if (atMs - before.atMs < LOAD_PERIOD_MS) return;
-    const { bytesSent: bytes } = this.#lane;
-    const isOutrun = this.#timeFor(bytes - before.bytes) > OUTRUN_FACTOR * (atMs - before.atMs);
+    const bytesPerSecond = this.#written.perSecond(clock.monotonicMs(), this.#lane.bytesSent);
+    if (bytesPerSecond === null) return;
+    const isOutrun = this.#timeFor(bytesPerSecond) > OUTRUN_FACTOR * 1000;
     this.#lane.outrunsMerging = isOutrun && (merger.spareShare?.() ?? 1) < 1;
-    this.#sent = { atMs, bytes };
   }
 
   close(): void {

@@ -1,3 +1,4 @@
+import { GrowthMeter } from '../../../base/growth-meter.js';
 import { RateLimitedLog } from '../../../base/rate-limited-log.js';
 import { type Task, takeSteps, wait } from '../../../base/task.js';
 import type { GroupId, Offset } from '../../../journal/ports.js';
@@ -7,7 +8,7 @@ import type { ShardCore } from '../../core/shard-core.js';
 import type { ShardLimits } from '../limits.js';
 import { GroupValues } from './group-values.js';
 import type { LastValue, PartitionValues } from './partition-values.js';
-import type { ReplayLog, ReplayLogs } from './ports.js';
+import type { LastValuePacing, ReplayLog, ReplayLogs } from './ports.js';
 import { type MessageVisitor, type ScanBudget, scanMessages } from './scan-messages.js';
 
 /** A step takes about half a millisecond. */
@@ -17,12 +18,12 @@ const LOOK_COST_BYTES = 512;
 const ASKED_STEPS = 16;
 /** The share of the memory that is used before any replay asks. */
 const UNASKED_SHARE = 1 / 16;
-/** Above this many records a second, partitions that no replay has asked for wait until the peak is over. */
+/** Above this many records a second, or while CPU time is short, partitions that no replay has asked for wait until the peak is over. */
 const UNASKED_RATE_MAX = 8000;
 /** A partition is saved when it has this many new offsets for each of its topics, so its rows add little to the writes. */
 const OFFSETS_PER_ROW = 16;
 /** A partition with fewer new offsets is read again after a start. */
-export const SAVED_OFFSETS_MIN = 16_384;
+const SAVED_OFFSETS_MIN = 16_384;
 /** The search for the largest partition is repeated when that one has shrunk to this share. */
 const VICTIM_SHARE_LEFT = 15 / 16;
 const WARNING_RATE = { lines: 1, periodMs: 600_000 };
@@ -31,7 +32,7 @@ export interface LastValueParts {
   readonly logs: ReplayLogs;
   readonly limits: () => Pick<ShardLimits, 'lastValuesBytesMax'>;
   readonly seed: number;
-  readonly savedOffsetsMin: number;
+  readonly pacing: LastValuePacing;
 }
 
 /** Knows where the last message of each topic is. It follows the logs in the background, so publishes do not wait for it: see README.md. */
@@ -49,8 +50,10 @@ export class LastValues {
   /** The present round has left an asked partition behind. */
   #isHurried = false;
   #stepsLeft = 0;
-  /** The sum of the ends of all logs in the last round, and whether it has grown faster than one step a tick could follow. */
-  #seen = { atMs: 0, offsets: 0, isOutrun: false };
+  /** Measures the sum of the ends of all logs, after each round. */
+  readonly #records = new GrowthMeter(1);
+  /** The logs grow faster than one step a tick could follow, or clients need the CPU. */
+  #isAtPeak = false;
   /** The partition that loses topics while the memory is full, until it has shrunk to this size. */
   #victim: PartitionValues | null = null;
   #victimBytesMin = 0;
@@ -105,7 +108,7 @@ export class LastValues {
   }
 
   *#tendAll(): Task {
-    const { logs } = this.#parts;
+    const { logs, pacing } = this.#parts;
     this.#isHurried = false;
     let offsets = 0;
     for (const source of logs.each()) {
@@ -114,9 +117,8 @@ export class LastValues {
       if (source !== null && source.log.highWatermark > 0) yield* this.#tend(source);
       if (this.#budget.bytes <= 0) yield;
     }
-    const atMs = this.#context.clock.monotonicMs();
-    const isOutrun = (offsets - this.#seen.offsets) * 1000 > UNASKED_RATE_MAX * (atMs - this.#seen.atMs);
-    this.#seen = { atMs, offsets, isOutrun };
+    const rate = this.#records.perSecond(this.#context.clock.monotonicMs(), offsets);
+    if (rate !== null) this.#isAtPeak = rate > UNASKED_RATE_MAX || (pacing.spareShare?.() ?? 1) < 1;
     if (logs.version !== this.#sweptVersion) yield* this.#forgetDeleted();
   }
 
@@ -150,7 +152,7 @@ export class LastValues {
     const hasRoom = this.#bytes < this.#parts.limits().lastValuesBytesMax * UNASKED_SHARE;
     // Nothing is downloaded from the remote store for a replay that may never come.
     const isLocal = Math.max(values.next, log.logStart) >= log.localStart;
-    if (values.next < log.stableEnd && (isAsked || (hasRoom && isLocal && !this.#seen.isOutrun))) {
+    if (values.next < log.stableEnd && (isAsked || (hasRoom && isLocal && !this.#isAtPeak))) {
       journal.lend(() => {
         const outcome = this.#follow(source, values, this.#budget);
         if (outcome === 'busy') void log.prefetch(values.next, STEP_BYTES);
@@ -158,7 +160,8 @@ export class LastValues {
       }, false);
     }
     const { logStart } = log;
-    const isDue = values.unsavedOffsets >= Math.max(this.#parts.savedOffsetsMin, values.count * OFFSETS_PER_ROW);
+    const isDue =
+      values.unsavedOffsets >= Math.max(this.#parts.pacing.savedOffsetsMin ?? SAVED_OFFSETS_MIN, values.count * OFFSETS_PER_ROW);
     if (isDue && !journal.isVolatile(log.group.id) && features.has('last-values')) yield* values.save(logStart);
     else if (logStart > (this.#expiredBelow.get(values) ?? 0)) yield* values.expire(logStart);
     this.#expiredBelow.set(values, logStart);

@@ -59,3 +59,10 @@ export interface ReplayLogs {
   each(): Iterable<ReplayLog | null>;
   find(key: PartitionKey): ReplayLog | null;
 }
+
+export interface LastValuePacing {
+  /** Replaces `SAVED_OFFSETS_MIN` of last-values.ts, so that the simulator's short logs are saved too. */
+  readonly savedOffsetsMin?: number | undefined;
+  /** How much CPU time the node can spare now, from 0 at a peak to 1. Without it, that is always 1. */
+  readonly spareShare?: (() => number) | undefined;
+}

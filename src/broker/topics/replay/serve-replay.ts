@@ -11,8 +11,17 @@ import { isTurnSpent } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
 import { isTooLong, messageOf, replayProperties } from '../messages/record.js';
 import { CaughtUpReplays, type WaitingReplay } from './caught-up.js';
-import { LastValues, SAVED_OFFSETS_MIN } from './last-values.js';
-import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayLog, type ReplayLogs, type ReplayPlaces, type ReplayRequest } from './ports.js';
+import { LastValues } from './last-values.js';
+import {
+  END_REPLAY,
+  type LastValuePacing,
+  READ_REPLAY,
+  type Replayed,
+  type ReplayLog,
+  type ReplayLogs,
+  type ReplayPlaces,
+  type ReplayRequest,
+} from './ports.js';
 import { isCertain, type ScanBudget, type ScanPlace, scanMessages, topicOfMessage } from './scan-messages.js';
 
 /*
@@ -56,12 +65,12 @@ export class ReplayServer {
   /** The version of the logs that the waiting replays know. */
   #version = 0;
 
-  constructor(context: ShardContext, logs: ReplayLogs, savedOffsetsMin: number = SAVED_OFFSETS_MIN) {
+  constructor(context: ShardContext, logs: ReplayLogs, pacing: LastValuePacing = {}) {
     const seed = context.broker.hashSeed;
     this.#context = context;
     this.#logs = logs;
     this.#caughtUp = new CaughtUpReplays(context, seed);
-    this.#lastValues = new LastValues(context, { logs, limits: () => context.limits, seed, savedOffsetsMin });
+    this.#lastValues = new LastValues(context, { logs, limits: () => context.limits, seed, pacing });
     context.extensions.push({ onTick: () => this.#onTick(), endTurn: () => false });
     context.peers.serve(READ_REPLAY, (question, call) => {
       const key = keyOf(call.from, question.id);

@@ -1,28 +1,22 @@
 import { fileURLToPath } from 'node:url';
 import type { Piscina } from 'piscina';
 import type { Logger } from '../../../base/logger.js';
-import { MACHINE } from '../../../base/machine.js';
 import type { Merger, MergeTask } from '../../../journal/merging/ports.js';
 
 /** The rate limits its work, not its priority. With a niceness of 19 the shards' p99 doubled, probably behind locks that it held. */
 const NICE = 1;
 /** A new thread compiles its code again, which the shards notice. So it waits for the next segment of a busy lane. */
 const IDLE_MS = 300_000;
-/** The node has all time to spare while it uses less than the first share of its processors, and none from the second on. */
-const CALM_SHARE = 0.3;
-const PEAK_SHARE = 0.6;
-const LOAD_PERIOD_MS = 250;
 const YOUNG_HEAP_MIB_MAX = 4;
 
 /** The thread that merges batches for the journals of one shard. It starts with a task, and ends when it is idle. */
 export class MergePool {
   #pool: Promise<Piscina<MergeTask, Uint8Array>> | null = null;
-  #load = { atMs: performance.now(), usage: process.cpuUsage(), spareShare: 1 };
 
   /** Each journal has at most three tasks at a time: one of a segment, and one of each upload. */
-  mergerFor(log: Logger): Merger {
+  mergerFor(log: Logger, spareShare: () => number): Merger {
     return {
-      spareShare: () => this.#spareShare(),
+      spareShare,
       merge: async (task) => {
         try {
           this.#pool ??= openPool();
@@ -33,17 +27,6 @@ export class MergePool {
         }
       },
     };
-  }
-
-  #spareShare(): number {
-    const atMs = performance.now();
-    const before = this.#load;
-    if (atMs - before.atMs < LOAD_PERIOD_MS) return before.spareShare;
-    const { user, system } = process.cpuUsage(before.usage);
-    const share = (user + system) / 1000 / (atMs - before.atMs) / MACHINE.cpus;
-    const spareShare = Math.max(0, Math.min(1, (PEAK_SHARE - share) / (PEAK_SHARE - CALM_SHARE)));
-    this.#load = { atMs, usage: process.cpuUsage(), spareShare };
-    return spareShare;
   }
 }
 

@@ -264,7 +264,7 @@ function openEngine(
     originOf: (connection) => origins.of(connection),
     delayed,
     replayLogs: new ShardReplayLogs(journal, resolver),
-    savedOffsetsMin: platform.savedOffsetsMin,
+    lastValuePacing: platform,
     resolver,
     registry: streamRegistry(parts.streamRequests, catalogue, () => handOver.settings.journal),
     checkers: payloadCheckersOf(catalogue.reader, clock),

@@ -23,6 +23,7 @@ import { type LaneDisks, openLaneDisks } from '../../cluster/member/lane-disks.j
 import { openInventoriedStore } from '../../core/data-directory/segment-inventory.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../../core/links/outbound-link.js';
 import { GarbageWatch } from '../../core/threads/garbage-watch.js';
+import { SpareCpu } from '../../core/threads/spare-cpu.js';
 import { chooseTimeSlice } from '../../core/threads/time-slice.js';
 import { RemoteLink } from '../storage/remote-link.js';
 import { MergePool } from './merge-pool.js';
@@ -39,12 +40,14 @@ export interface ShardPlatform {
   readonly loadPauseMs?: number | undefined;
   /** See `BrokerParts.pauseRules`. */
   readonly pauseRules?: PauseRules | undefined;
-  /** See `BrokerParts.savedOffsetsMin`. */
+  /** See `LastValuePacing.savedOffsetsMin`. */
   readonly savedOffsetsMin?: number | undefined;
   /** See `ShardJournalOptions.compactionRoundMs`. */
   readonly compactionRoundMs?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   readonly chooseTimeSlice: typeof chooseTimeSlice;
+  /** See `SpareCpu.share`. */
+  readonly spareShare: () => number;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of a single node. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
@@ -73,6 +76,8 @@ export interface ShardPlatform {
 export function systemPlatform({ transportKind, peers, settings }: ShardHandOver): ShardPlatform {
   const remote = settings.storage.remote.url === '' ? undefined : new RemoteLink();
   const merges = new MergePool();
+  const spareCpu = new SpareCpu();
+  const spareShare = (): number => spareCpu.share();
   return {
     clock: new SystemClock(),
     random: new SystemRandom(),
@@ -81,11 +86,12 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     linkLimits: LINK_LIMITS_DEFAULT,
     garbage: new GarbageWatch(peers.length),
     chooseTimeSlice,
+    spareShare,
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openInventoriedStore,
     checkStoreFiles,
     scrubTable,
-    openMerger: (log) => merges.mergerFor(log),
+    openMerger: (log) => merges.mergerFor(log, spareShare),
     remote,
     connectRemote: (port) => remote?.connect(port),
     openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),

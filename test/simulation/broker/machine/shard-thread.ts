@@ -180,6 +180,8 @@ export class ShardThread implements Thread<ShardOrder> {
       ...(settings.journal.segment_bytes <= HISTORY_SEGMENT_BYTES_MAX && { savedOffsetsMin: 1, compactionRoundMs: HISTORY_ROUND_MS }),
       garbage: { look: () => {} },
       chooseTimeSlice: () => {},
+      // Every third thread never has time to spare.
+      spareShare: actor.scheduler.randomFor(`${actor.name} peak`).below(3) === 0 ? () => 0 : () => 1,
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
       openMerger: () => ({ merge: (task) => new Promise((resolve) => actor.after(MERGE_MS, () => resolve(mergeBlocks(task)))) }),
