@@ -27,11 +27,11 @@ export async function createHistory(broker: BrokerProcess): Promise<void> {
 }
 
 /** Publishes numbered messages, and waits for their acknowledgements. */
-export async function publish(broker: BrokerProcess, from: number, to: number): Promise<void> {
+export async function publish(broker: BrokerProcess, from: number, to: number, payload = payloadOf): Promise<void> {
   const client = await mqtt.connectAsync(broker.url, { reconnectPeriod: 0 });
   for (let first = from; first < to; first += 20) {
     const some = numbersBelow(Math.min(20, to - first));
-    await Promise.all(some.map((more) => client.publishAsync(TOPIC, payloadOf(first + more), { qos: 1 })));
+    await Promise.all(some.map((more) => client.publishAsync(TOPIC, payload(first + more), { qos: 1 })));
   }
   await client.endAsync();
 }
@@ -51,13 +51,22 @@ export function fetchAll(broker: BrokerProcess, offset = 'beginning', timeoutMs:
   return fetchFrom(`127.0.0.1:${broker.portOf('kafka.tcp')}`, offset, timeoutMs);
 }
 
+/** As `fetchAll`, for any payloads. */
+export function fetchLines(broker: BrokerProcess): Promise<string[]> {
+  return linesFrom(`127.0.0.1:${broker.portOf('kafka.tcp')}`, 'beginning', WAIT_MS);
+}
+
 /** As `fetchAll`, from the Kafka listener at an address. */
 export async function fetchFrom(address: string, offset = 'beginning', timeoutMs: number = WAIT_MS): Promise<number[]> {
+  return (await linesFrom(address, offset, timeoutMs)).map(numberOf);
+}
+
+async function linesFrom(address: string, offset: string, timeoutMs: number): Promise<string[]> {
   const args = ['-C', '-b', address, '-t', 'history', '-o', offset, '-e', '-q'];
   const child = spawn('kcat', args, { timeout: timeoutMs, killSignal: 'SIGKILL' });
   const [out, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   assert.deepEqual([code, errors], [0, '']);
-  return out.split('\n').slice(0, -1).map(numberOf);
+  return out.split('\n').slice(0, -1);
 }
 
 export async function statusOf(broker: BrokerProcess): Promise<{ localBytes: number; lagBytes: number; objects: number }> {

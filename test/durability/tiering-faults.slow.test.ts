@@ -4,28 +4,20 @@ import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { read, said } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
-import { BrokerProcess } from '../harness/broker-process.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
 import { eventually, pass } from '../resilience/deadline.js';
-import { FaultyProxy, type ProxiedRequest, type ProxyMode } from '../storage/objects/faulty-proxy.js';
-import { NO_S3, startS3 } from '../storage/objects/servers.js';
-import {
-  createHistory,
-  fetchAll,
-  listen,
-  numbersBelow,
-  payloadOf,
-  publish,
-  statusOf,
-  TIERING,
-  untilEvicted,
-  WAIT_MS,
-} from './tiered-broker.js';
+import type { ProxiedRequest, ProxyMode } from '../storage/objects/faulty-proxy.js';
+import { NO_S3 } from '../storage/objects/servers.js';
+import { isAlarmed, startBehindProxy } from './proxied-store.js';
+import { fetchAll, listen, numbersBelow, payloadOf, publish, statusOf, untilEvicted, WAIT_MS } from './tiered-broker.js';
 
 const skip = NO_S3 || (!HAS_KCAT && 'kcat is not installed');
 /** More than a segment. */
 const STEP = 300;
 /** So much more than a segment that the first of them are evicted whenever `untilEvicted` returns. */
 const COLD = 400;
+/** For the test that counts the bytes of records, and looks for their payloads in the files. */
+const UNCOMPRESSED = 'journal.compression_rate=0';
 const OUTAGE_MS = 120_000;
 const IS_FULL = process.env.TIERING_FAULTS === 'all';
 const FILTERS = { sleeper: 'history/#', worker: '$share/workers/history/#' };
@@ -49,29 +41,6 @@ interface Readers {
   readonly numbers: readonly (readonly number[])[];
   /** Waits until each has all records below `end`, unchanged and in order, and disconnects them. */
   expectTo(end: number): Promise<void>;
-}
-
-async function startBehindProxy(context: TestContext): Promise<[BrokerProcess, FaultyProxy]> {
-  const s3 = await startS3();
-  const proxy = await FaultyProxy.start(s3.endpoint);
-  const remote = [`url=${s3.url}`, `endpoint=${proxy.endpoint}`, `region=${s3.region}`, `access_key_id=${s3.accessKeyId}`];
-  const settings = [...remote, `secret_access_key=${s3.secretAccessKey}`, 'cache_bytes=64MiB'].map(
-    (setting) => `storage.remote.${setting}`,
-  );
-  // The tests count the bytes of records, and look for their payloads in the files.
-  const broker = new BrokerProcess({ settings: [...TIERING, 'journal.compression_rate=0', ...settings] });
-  context.after(async () => {
-    await broker.dispose();
-    await proxy.stop();
-    await s3.stop();
-  });
-  await broker.start();
-  await createHistory(broker);
-  return [broker, proxy];
-}
-
-function isAlarmed({ log }: BrokerProcess): boolean {
-  return log.findLast((line) => Reflect.get(line, 'alarm') === 'store-failing')?.event === 'alarm.activated';
 }
 
 /** Sessions and queues read an evicted record from its segment for as long as that has not been rewritten. */
@@ -107,7 +76,7 @@ async function startReaders(context: TestContext, broker: BrokerProcess, from: n
 test('tiering: each fault of the store raises an alarm, nothing unverified is evicted, no reader skips, and work resumes', {
   skip,
 }, async (context) => {
-  const [broker, proxy] = await startBehindProxy(context);
+  const [broker, proxy] = await startBehindProxy(context, UNCOMPRESSED);
   for (const [clientId, filter] of Object.entries(FILTERS)) {
     const [client] = await listen(context, broker, clientId);
     await client.subscribeAsync(filter, { qos: 1 });
