@@ -66,12 +66,12 @@ export class NodeProcess {
   }
 }
 
-/** Bytes that the files below a directory take on the disk. */
-export function diskBytes(directory: string): number {
+/** Bytes that the files below a directory take on the disk. @param paths selects the files. */
+export function diskBytes(directory: string, paths = /./): number {
   let bytes = 0;
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    const stats = statSync(join(directory, name));
-    if (stats.isFile()) bytes += stats.blocks * 512;
+    const stats = statSync(join(directory, name), { throwIfNoEntry: false });
+    if (stats?.isFile() === true && paths.test(name)) bytes += stats.blocks * 512;
   }
   return bytes;
 }

@@ -149,7 +149,7 @@ export async function publishAll(
   await client.until(() => client.acknowledged - before >= count);
 }
 
-function publishFrame(topic: string, packetId: number, payload: Buffer, retain: boolean): Buffer {
+export function publishFrame(topic: string, packetId: number, payload: Buffer, retain: boolean): Buffer {
   const topicBytes = Buffer.from(topic);
   const length = 2 + topicBytes.length + 2 + payload.length;
   const head: number[] = [retain ? 0x33 : 0x32];
