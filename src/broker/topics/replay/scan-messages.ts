@@ -67,6 +67,8 @@ function scanBatch(source: ReplayLog, batch: RecordBatch, place: ScanPlace, budg
   if (record.index >= 0 && record.offset >= place.next) record.rewind();
   let goesOn = true;
   eachRecord(record, () => {
+    // Another reader may have moved the shared view. If the way back counted, it could use up every turn.
+    if (isLong && record.offset < place.next) return true;
     budget.bytes -= RECORD_COST_BYTES + record.headersOffset + record.headersLength - record.keyOffset;
     if (record.offset < place.next) return true;
     const topic = topicOfMessage(source, record);

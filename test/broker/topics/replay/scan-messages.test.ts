@@ -6,8 +6,8 @@ import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import { JournalRig, SETTINGS } from '../../../journal/log/rig.js';
 
-/** The offsets that each turn visits. */
-function scanAll(rig: JournalRig, turnBytes: number): number[][] {
+/** The offsets that each turn visits. @param between runs after each turn. */
+function scanAll(rig: JournalRig, turnBytes: number, between = () => {}): number[][] {
   const source = {
     log: rig.journal.partition(1, 0, SETTINGS),
     tenant: 'default',
@@ -20,6 +20,7 @@ function scanAll(rig: JournalRig, turnBytes: number): number[][] {
     const offsets: number[] = [];
     isAtEnd = scanMessages({ log: SILENT_LOGGER }, source, place, { bytes: turnBytes }, (_topic, { offset }) => offsets.push(offset) > 0);
     turns.push(offsets);
+    between();
   }
   return turns;
 }
@@ -32,6 +33,17 @@ test('scan of messages: a batch of many records is read in several turns, also b
     assert.deepEqual(turns.flat(), [...Array(10_000).keys()]);
     assert.ok(turns.length >= 10 && turns.every(({ length }) => length <= 1000));
   }
+});
+
+test('scan of messages: a reader of a long batch takes no more turns if others read it meanwhile', async () => {
+  const rig = new JournalRig({ store: openMemoryStore(new MemoryDisk()) });
+  rig.append(1, 0, Array(3000).fill('v'));
+  await rig.settle();
+  const alone = scanAll(rig, 130_000);
+  assert.deepEqual(
+    scanAll(rig, 130_000, () => scanAll(rig, 1_000_000)),
+    alone,
+  );
 });
 
 test('scan of messages: only the records of a damaged entry are left out', async () => {
