@@ -142,7 +142,7 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     reason: 'not-stored',
     of: 'publish',
     sentence:
-      'it could not be stored, because the disk is full or failed or the shard that stores it was restarting; its publisher got an error or had left',
+      'it was not confirmed as stored, because the disk is full or failed, its shard was restarting, or its publisher left while it waited; a connected publisher got an error',
     settings: ['journal.free_space_min'],
   },
   linkFull: {
