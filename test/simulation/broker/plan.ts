@@ -161,6 +161,8 @@ export type Action =
       /** The messages after the first go to these topics in turn. */
       readonly otherTopics?: readonly string[];
     }
+  /** The client sends its unanswered QoS 2 messages again on the same connection. */
+  | { readonly kind: 'repeat'; readonly client: string }
   | { readonly kind: 'read-retained' }
   /** `silent`: the old connection stays open until the broker ends it. `orderly`: with DISCONNECT. */
   | { readonly kind: 'hop'; readonly client: string; readonly how: 'close' | 'silent' | 'orderly'; readonly awayMs: number }

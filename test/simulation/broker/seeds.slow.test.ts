@@ -55,24 +55,29 @@ for (const [seed, shards] of [
   });
 }
 
-test('simulated broker: QoS 2 arrives once if its publisher reconnects, its topic moves and its shard is killed', async () => {
-  const profile = { version: 5, isPersistent: true, latencyMs: 0.5, receiveMax: 1000, will: null } as const;
-  const publish = { kind: 'publish', client: 'writer', qos: 2, count: 1, manner: 'plain' } as const;
-  for (const shard of [0, 1, 2]) {
-    const steps: Step[] = [
-      { atMs: 500, kind: 'subscribe', client: 'watcher', filter: 't/#', qos: 2 },
-      { atMs: 600, ...publish, topic: 't/0' },
-      { atMs: 1000, kind: 'pause-shard', shard, forMs: 5000 },
-      ...Array.from({ length: 12 }, (_, at) => ({ atMs: 1010, ...publish, topic: `t/${at}` })),
-      { atMs: 1100, kind: 'hop', client: 'writer', how: 'silent', awayMs: 100 },
-      { atMs: 1300, kind: 'change-stream', stream: 'mqtt', filters: null, addedPartitions: 2 },
-      { atMs: 1500, kind: 'kill-shard', shard },
-    ];
-    const drawn = drawPlan(4, { faults: ['kill-shard'], shards: 3 });
-    const { failures, history } = await play({ ...drawn, profiles: { watcher: profile, writer: profile }, steps });
-    assert.deepEqual([failures, history.subscriptions[0].received.size], [[], 13]);
-  }
-});
+for (const [what, version, retry] of [
+  ['reconnects', 5, { kind: 'hop', how: 'silent', awayMs: 100 }],
+  ['repeats it', 4, { kind: 'repeat' }],
+] as const) {
+  test(`simulated broker: QoS 2 arrives once if its publisher ${what}, its topic moves and its shard is killed`, async () => {
+    const profile = { version, isPersistent: true, latencyMs: 0.5, receiveMax: 1000, will: null } as const;
+    const publish = { kind: 'publish', client: 'writer', qos: 2, count: 1, manner: 'plain' } as const;
+    for (const shard of [0, 1, 2]) {
+      const steps: Step[] = [
+        { atMs: 500, kind: 'subscribe', client: 'watcher', filter: 't/#', qos: 2 },
+        { atMs: 600, ...publish, topic: 't/0' },
+        { atMs: 1000, kind: 'pause-shard', shard, forMs: 5000 },
+        ...Array.from({ length: 12 }, (_, at) => ({ atMs: 1010, ...publish, topic: `t/${at}` })),
+        { atMs: 1100, client: 'writer', ...retry },
+        { atMs: 1300, kind: 'change-stream', stream: 'mqtt', filters: null, addedPartitions: 2 },
+        { atMs: 1500, kind: 'kill-shard', shard },
+      ];
+      const drawn = drawPlan(4, { faults: ['kill-shard'], shards: 3 });
+      const { failures, history } = await play({ ...drawn, profiles: { watcher: profile, writer: profile }, steps });
+      assert.deepEqual([failures, history.subscriptions[0].received.size], [[], 13]);
+    }
+  });
+}
 
 test('simulated broker: what a killed shard had not stored is counted, also if its publisher has left', async () => {
   const profile = { version: 5, isPersistent: true, latencyMs: 0.5, receiveMax: 1000, will: null } as const;

@@ -10,7 +10,7 @@ import { withNote } from '../intake/run-note.js';
 import type { RunNote } from '../intake/verdicts.js';
 import { NOTE_LENGTH_SHIFT, RUN_COUNT, RUN_FLAGS, RUN_LENGTH, RUN_OFFSET, RUN_WORDS, RunRows } from '../messages/run-rows.js';
 import { APPENDED, type Appended, isStored } from '../publish/appended.js';
-import { holdRun, openLine, releaseLine } from '../publish/held-runs.js';
+import { holdRun, isHeld, openLine, releaseLine } from '../publish/held-runs.js';
 import { appendRun } from '../publish/log-publish.js';
 import type { LoggedRun } from '../publish/logged-run.js';
 import { finish, settle, settleRun } from '../publish/settle.js';
@@ -76,8 +76,10 @@ export class RemoteAppends implements AppendLink {
       const mayRepeat = this.#unsent.delete(run.ticket) || !(isPassing || (ackQos === 2 && run.sessionUid === 0));
       // The client sends it again on its next connection. There a search for a QoS 2 message would not wait for this try.
       const isAbandoned = ackQos > 0 && connection?.phase !== 'connected' && session !== null && session.durable !== null;
+      // A repetition in the connection's line may go to another group than this try, unless this one waits before it.
+      const mayBeInLine = connection?.phase === 'connected' && isHeld(context, connection);
       if (!mayRepeat || isAbandoned) finish(context, run, APPENDED.failed);
-      else if (connection !== null && context.peers.isClustered) {
+      else if (connection !== null && (context.peers.isClustered || mayBeInLine)) {
         publishers.add(connection);
         holdRun(context, run, 'unanswered', appendRun);
       } else this.#ask(run, run.sessionUid !== 0);

@@ -17,7 +17,7 @@ import { finish } from './settle.js';
  * `moving`: its topic moves to another partition, it waits for the check of its schema, or an earlier run of its connection is held.
  * `repeated`: it has QoS 2 and may have been stored before, by streams that have changed since.
  * `returned`: the leader of its log has heard that the stream is deleted, and this shard may not have.
- * `unanswered`: in a cluster, it was sent to a leader or over a link that has been replaced. It is sent again if its connection lasts.
+ * `unanswered`: it was sent to a leader or over a link that has been replaced. It is sent again if its connection lasts.
  */
 export type HoldReason = 'moving' | 'repeated' | 'returned' | 'unanswered';
 

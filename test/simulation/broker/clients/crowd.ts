@@ -44,6 +44,9 @@ export class Crowd {
       case 'publish':
         this.#mqtt(step.client).publish(step);
         return;
+      case 'repeat':
+        this.#mqtt(step.client).repeat();
+        return;
       case 'read-retained':
         void readRetained(stage, false);
         return;

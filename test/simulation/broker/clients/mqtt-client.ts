@@ -64,6 +64,10 @@ export class MqttClient implements Client {
     if (this.#link !== null) this.#publisher.sendWaiting(this.#link);
   }
 
+  repeat(): void {
+    if (this.#link !== null) this.#publisher.repeat(this.#link);
+  }
+
   hop(how: 'close' | 'silent' | 'orderly', awayMs: number): void {
     const connection = this.#connection;
     if (how === 'orderly' && connection?.isAccepted === true) {

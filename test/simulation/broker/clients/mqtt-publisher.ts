@@ -21,6 +21,8 @@ export class MqttPublisher {
   readonly #waiting: Message[] = [];
   /** By packet identifier, in the order of sending. */
   readonly #flights = new Map<number, Flight>();
+  /** The packet identifiers that were sent twice on one connection, and so get a second PUBREC. */
+  readonly #repeated = new Set<number>();
   #lastId = 0;
 
   constructor(client: Actor, history: History) {
@@ -45,6 +47,15 @@ export class MqttPublisher {
     this.sendWaiting(link);
   }
 
+  /** Sends the unanswered QoS 2 messages again, as clients of MQTT 3.1.1 with a retry timer do. */
+  repeat(link: MqttLink): void {
+    for (const [messageId, { message, isReleased }] of this.#flights) {
+      if (isReleased || message.qos !== 2) continue;
+      this.#repeated.add(messageId);
+      link.send(publishOf(message, messageId, true));
+    }
+  }
+
   sendWaiting(link: MqttLink): void {
     for (const message of this.#waiting.splice(0, IN_FLIGHT_MAX - this.#flights.size)) {
       do this.#lastId = (this.#lastId % PACKET_IDS) + 1;
@@ -59,6 +70,7 @@ export class MqttPublisher {
   onAnswer(link: MqttLink, kind: 'puback' | 'pubrec' | 'pubcomp', messageId: number, reasonCode: number): void {
     const flight = this.#flights.get(messageId);
     if (flight === undefined || flight.isReleased !== (kind === 'pubcomp')) {
+      if (kind === 'pubrec' && this.#repeated.delete(messageId)) return;
       this.#history.strayAnswers.push({ client: this.#client.name, kind, messageId, atMs: this.#client.nowMs });
       return;
     }
