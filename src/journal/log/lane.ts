@@ -167,7 +167,7 @@ export class Lane implements GroupHost {
 
   /** Begins to write. @param segments the result of `load`. */
   begin(segments: readonly WritableSegment[]): void {
-    const unsealed = segments.map((segment) => this.#track(segment));
+    const unsealed = segments.map((segment) => this.#track(segment, this.#hasEntries(segment) ? segment.bytes : 0));
     this.#active = unsealed.pop() ?? this.#create();
     this.#draining = unsealed;
     for (const draining of this.#draining.slice()) this.#maybeSeal(draining);
@@ -361,17 +361,17 @@ export class Lane implements GroupHost {
   }
 
   #create(): OpenSegment {
-    return this.#track(this.store.create(this.takeSegmentId()));
+    return this.#track(this.store.create(this.takeSegmentId()), 0);
   }
 
-  #track(segment: WritableSegment): OpenSegment {
+  #track(segment: WritableSegment, bytes: number): OpenSegment {
     this.segments.addWritable(segment);
-    return {
-      segment,
-      createdMs: this.clock.nowMs(),
-      bytes: segment.bytes > this.#options.limits.segmentBytes ? segment.bytes : 0,
-      flights: 0,
-    };
+    return { segment, createdMs: this.clock.nowMs(), bytes, flights: 0 };
+  }
+
+  /** The files of an empty segment have a size too. */
+  #hasEntries(segment: WritableSegment): boolean {
+    return this.groups.some(({ id }) => this.segments.guarded(segment.id, id, () => segment.lastIndexOf(id) > 0, true));
   }
 
   #rotate(): void {

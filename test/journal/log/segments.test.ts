@@ -56,3 +56,29 @@ test('segments: batches that are lent stay as they are, and the loan is spent wh
   });
   rig.journal.lend((loan) => assert.ok(!loan.isSpent));
 });
+
+test('segments: one that a start finds open is closed by its size and by its age, unless it is empty', async () => {
+  const disk = new MemoryDisk();
+  const start = (): JournalRig => new JournalRig({ store: openMemoryStore(disk), segmentBytes: 10_000 });
+  const sealed = (): number => [...disk.segments.values()].filter(({ isSealed }) => isSealed).length;
+  const runWith = async (bytes: number): Promise<void> => {
+    const rig = start();
+    rig.append(1, 0, ['x'.repeat(bytes)]);
+    await rig.settle();
+    await rig.elapse(1000);
+  };
+  const runIdle = async (): Promise<void> => {
+    const rig = start();
+    rig.clock.advance(2e9);
+    await rig.elapse(1000);
+  };
+  await runIdle();
+  await runIdle();
+  await runWith(5000);
+  assert.equal(sealed(), 0);
+  await runIdle();
+  assert.equal(sealed(), 1, 'by age');
+  await runWith(5000);
+  await runWith(5000);
+  assert.equal(sealed(), 2, 'by size');
+});
