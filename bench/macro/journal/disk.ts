@@ -84,7 +84,7 @@ async function measure(isRandom: boolean, count: number, settings: readonly stri
   }
 }
 
-const [kind, messages = '5000000', ...settings] = process.argv.slice(2);
+const [kind, messages = '1000000', ...settings] = process.argv.slice(2);
 if (['json', 'random'].includes(kind) && /^[1-9]\d*$/.test(messages)) await measure(kind === 'random', Number(messages), settings);
 else {
   process.stderr.write('usage: disk.js json|random [MESSAGES] [setting=value]...\n');
