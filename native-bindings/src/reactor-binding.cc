@@ -12,6 +12,7 @@
 #include "owned.h"
 #include "moved-connections.h"
 #include "reactor.h"
+#include "send-progress.h"
 #include "topic-binding.h"
 
 namespace robust {
@@ -397,6 +398,11 @@ napi_value outputBytesOfOf(Arguments& arguments, ReactorBinding* binding) {
   return connection == nullptr ? nullptr : toNumber(arguments.env(), connection->waiting);
 }
 
+napi_value sendProgressOfOf(Arguments& arguments, ReactorBinding* binding) {
+  Connection* connection = connectionAt(arguments, binding, 0);
+  return connection == nullptr ? nullptr : socketProgressOf(arguments.env(), connection->fd);
+}
+
 napi_value setFrameLimitOf(Arguments& arguments, ReactorBinding* binding) {
   Connection* connection = connectionAt(arguments, binding, 0);
   int64_t bytes = arguments.integer(1, 1, binding->reactor()->frameBytesMax());
@@ -439,7 +445,7 @@ napi_value tickOf(Arguments& arguments, ReactorBinding* binding) { return toNumb
 #define ROBUST_METHODS(X) \
   X(start) X(close) X(submit) X(drain) X(adopt) X(adoptArrival) X(connect) X(openVirtual) X(pushVirtual) X(serveVirtual) X(acknowledgeOutput) X(closeVirtual) X(setList) \
   X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(takesPayload) X(sendPayload) \
-  X(sendWithFiles) X(tick) \
+  X(sendWithFiles) X(sendProgressOf) X(tick) \
   X(detach) X(attach) X(closeDetached) X(setFrameLimit) X(grantInput) X(takeHugeFrame) X(isPaused) X(setOutputBudget) X(maintain)
 
 namespace methods {

@@ -422,6 +422,7 @@ export class BrokerEngine {
   onSplit(): void {
     this.context.broker.awaitLanes(this.context.peers.onSplit());
     divideReplays(this.context);
+    this.context.latest.onSplit();
   }
 
   /** After the routes know too: the homes restore the sessions that the dead shard held. */

@@ -78,6 +78,8 @@ export interface NativeReactor {
   /** Each part is an array of bytes, or a descriptor followed by the positions and lengths of its ranges. */
   sendWithFiles(connection: number, parts: readonly (Uint8Array | number | Float64Array)[]): void;
   outputBytesOf(connection: number): number | undefined;
+  /** The bytes that the kernel still holds, and those that the peer has confirmed. Undefined unless the connection has a TCP socket. */
+  sendProgressOf(connection: number): readonly [number, number] | undefined;
   setFrameLimit(connection: number, frameBytesMax: number): void;
   /** Lets a connection read the rest of the long frame for which it asked. */
   grantInput(connection: number): void;

@@ -7,12 +7,18 @@ const YEARS_10 = 3650 * DAY;
 
 export const MQTT_KEPT = {
   exclusive_subscriptions: z.boolean().default(true).describe('Allow $exclusive/... subscriptions, which one session at a time can have'),
-  replays_max: count(8, 0, 1000, '$replay/... subscriptions that one connection may have; 0: none'),
+  replays_max: count(8, 0, 1000, '$replay/... subscriptions that one connection may have; 0: none, and no $latest/... either'),
   last_values_bytes: size(
     256 * MIB,
     MIB,
     2 ** 40,
-    'Memory of each shard for the topics of $replay/last, which take about 500 bytes each; beyond it, silent topics are left out',
+    'Memory of each shard for the topics of $replay/last and $latest, which take about 500 bytes each; beyond it, silent topics are left out',
+  ),
+  latest_bytes: size(
+    64 * MIB,
+    MIB,
+    2 ** 40,
+    'Memory of each shard for $latest/... subscriptions, 400 bytes and one message for each topic; beyond it, silent topics are left out',
   ),
   delayed_messages_max: count(1_000_000, 0, 2 ** 30, 'Delayed messages that may wait on the node or in the cluster; 0: none'),
   delayed_max: duration(49 * DAY, 0, YEARS_10, 'Longest delay of a $delayed/... message'),

@@ -330,6 +330,13 @@ export interface BufferBudgets {
   readonly awaitsLogin?: (connection: ConnectionId) => boolean;
 }
 
+/** How far a connection's submitted output has come. Only the native transport sees the kernel's buffer, and only that of a TCP socket. */
+export interface SendProgress {
+  readonly openBytes: number;
+  /** Since the connection began. */
+  readonly confirmedBytes: number;
+}
+
 export interface Transport {
   readonly kind: 'native' | 'node';
   readonly commands: CommandSink;
@@ -383,6 +390,8 @@ export interface Transport {
   peerOf(connection: ConnectionId): PeerAddress;
   /** Bytes of output waiting for a connection. */
   outputBytesOf(connection: ConnectionId): number;
+  /** Asks the kernel, so it is not for each message. */
+  sendProgressOf(connection: ConnectionId): SendProgress;
 
   /** Makes bytes outside (a ring) addressable in commands. They must stay unchanged until the `submit` that follows the command. */
   registerSpace(bytes: Uint8Array): SpaceId;

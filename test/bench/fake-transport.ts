@@ -136,6 +136,7 @@ export class FakeTransport implements Transport {
   closeVirtual: Transport['closeVirtual'] = unused;
   peerOf: () => PeerAddress = unused;
   outputBytesOf: () => number = unused;
+  sendProgressOf: () => never = unused;
   unregisterSpace: () => void = unused;
   internTopic: () => number = unused;
   topicName: () => string = unused;

@@ -32,6 +32,7 @@ import type { Gathering } from './gather/ports.js';
 import type { PauseRules } from './gather/write-pause.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
+import type { Latest } from './latest/ports.js';
 import type { ShardLimits } from './limits.js';
 import { RunView } from './messages/run-view.js';
 import { Observers } from './observe/observers.js';
@@ -123,7 +124,7 @@ export interface Coordinators {
 /** The parts of the context that need the context themselves. features.ts makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'gathering' | 'homes' | 'holder' | 'led' | 'gate' | 'flow' | 'cursors' | 'publishes'
+  'plans' | 'deliveries' | 'gathering' | 'homes' | 'holder' | 'led' | 'gate' | 'flow' | 'cursors' | 'publishes' | 'latest'
 >;
 
 /**
@@ -193,6 +194,7 @@ export class ShardContext implements ShardCore {
   readonly flow: Flow;
   readonly shared: SharedFront;
   readonly cursors: FrontCursors;
+  readonly latest: Latest;
   readonly observers: Observers;
   /** It begins anywhere, because this shard may still get answers to the requests of its predecessor. */
   #ticketLast: number;
@@ -280,6 +282,7 @@ export class ShardContext implements ShardCore {
     this.flow = features.flow;
     this.cursors = features.cursors;
     this.publishes = features.publishes;
+    this.latest = features.latest;
     this.streamChanges = new StreamChanges(this);
   }
 

@@ -13,6 +13,7 @@ import { PAUSE_RULES } from './gather/write-pause.js';
 import { SessionHomes } from './homes/session-homes.js';
 import { LargeDeliveries } from './large/large-deliveries.js';
 import { LargeLoads } from './large/large-loads.js';
+import { ShardLatest } from './latest/shard-latest.js';
 import { AnswerWaits } from './links/answer-waits.js';
 import { LinkWaiters } from './links/link-waiters.js';
 import { RemoteAppends } from './links/remote-appends.js';
@@ -50,6 +51,7 @@ export function openFeatures(
       largeDeliveries: new LargeDeliveries(transport),
       largeLoads: new LargeLoads(context),
     },
+    latest: new ShardLatest(context),
     homes: new SessionHomes(context),
     holder: new SessionHolder(context, parts.sessionPlaces ?? null),
     cursors: new FrontCursors(context, new BacklogSurvey((key) => viewOfSleeping(context, key)?.session.durable ?? null)),

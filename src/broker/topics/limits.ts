@@ -30,6 +30,8 @@ export interface ShardLimits {
   readonly reportsUnretained: boolean;
   /** The memory in which a shard notes where the last message of each topic is. */
   readonly lastValuesBytesMax: number;
+  /** The memory in which a shard keeps the values of `$latest/` subscriptions. */
+  readonly latestBytesMax: number;
   /** Longest time that a message may wait to be published. */
   readonly delayedMaxMs: number;
   /** The sequence numbers of an idempotent producer are kept for at least this long after its last batch. */

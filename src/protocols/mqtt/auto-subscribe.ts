@@ -2,6 +2,7 @@ import { type Task, wait } from '../../base/task.js';
 import { routingFilter } from '../../base/tenant-names.js';
 import type { SubscribeRequest, SubscribeResult, SubscriptionOptions } from '../../broker/core/model.js';
 import { subscriptionsLeft } from '../../broker/topics/gate/connections.js';
+import { isLatest } from '../../broker/topics/latest/latest-filter.js';
 import { fillPlaceholders } from '../../broker/topics/names/placeholders.js';
 import { fullFilter } from '../../broker/topics/names/topic-syntax.js';
 import { isReplay } from '../../broker/topics/replay/replay-filter.js';
@@ -77,7 +78,7 @@ function requestsFor(context: MqttContext, session: MqttSession, rules: readonly
     const had = context.shard.broker.subscriptionOf(session, routingFilter(session.tenant, fields.filter))?.options;
     if (had !== undefined && isAlike(had, fields)) continue;
     // What one session has alone, and what begins in the past, is asked for by clients.
-    const isAsked = isExclusive(filter) || isReplay(filter);
+    const isAsked = isExclusive(filter) || isReplay(filter) || isLatest(filter);
     const refusal =
       left <= 0 && had === undefined ? REASON.quotaExceeded : isAsked ? REASON.topicFilterInvalid : refusalOf(context, session, fields);
     left -= 1;

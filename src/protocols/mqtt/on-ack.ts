@@ -101,7 +101,7 @@ function onFinished(
     if (session.durable?.isProgressDirty) context.shard.cursors.lateProgress.add(session);
   }
   if (finished < count && isAnyInFlight(outbound, firstPacketId, count)) refuseKind(context, connection);
-  else if ((session.queue !== null && !session.queue.isEmpty) || session.durable?.isLive === false || session.retainedDelivery !== null)
+  else if (session.queue?.isEmpty === false || session.durable?.isLive === false || session.retainedDelivery !== null || session.hasLatest)
     session.drain();
   return finished;
 }

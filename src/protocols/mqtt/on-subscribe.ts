@@ -1,11 +1,12 @@
 import { isRoutingName, routingFilter } from '../../base/tenant-names.js';
-import type { SubscribeRequest } from '../../broker/core/model.js';
+import type { SubscribeRequest, SubscribeResult } from '../../broker/core/model.js';
 import { subscriptionsLeft } from '../../broker/topics/gate/connections.js';
+import { isLatest, withoutLatest } from '../../broker/topics/latest/latest-filter.js';
 import { checkFilter, filterToMatch } from '../../broker/topics/names/topic-syntax.js';
 import { noteSubscribeAnswer } from '../../broker/topics/observe/note-refusals.js';
 import type { SubscribeRefusal } from '../../broker/topics/observe/session-refusals.js';
 import { endReplay, startReplay } from '../../broker/topics/replay/replay.js';
-import { isReplay, parseReplay } from '../../broker/topics/replay/replay-filter.js';
+import { hasSpecialPrefix, isReplay, parseReplay } from '../../broker/topics/replay/replay-filter.js';
 import { replayRetained } from '../../broker/topics/retained/retained-replay.js';
 import { rewriteSubscriptions, rewriteUnsubscribed } from '../../broker/topics/rewrite/rewrite-names.js';
 import { isExclusive, withoutExclusive } from '../../broker/topics/sessions/exclusive.js';
@@ -25,6 +26,8 @@ import type { MqttSession } from './session.js';
 /** Only those are counted: of others a session has no more than `mqtt.subscriptions_max`. */
 const LONG_FILTER = 1024;
 const FILTERS_LENGTH_MAX = 16 * 2 ** 20;
+/** The `$latest/` subscriptions of one connection. */
+const LATEST_MAX = 100;
 const EVERY_QOS = [0, 1, 2] as const;
 
 /** SUBSCRIBE, MQTT 5.0 §3.8. SUBACK says that every shard routes by it; retained messages follow. */
@@ -35,6 +38,7 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
   const accepted: number[] = [];
   const requests: SubscribeRequest[] = [];
   const replays: SubscriptionFields[] = [];
+  const latest: SubscribeRequest[] = [];
   let left = subscriptionsLeft(context.shard, context.shard.tenantOf(session.tenant));
   const asked = rewriteSubscriptions(context.shard, session, packet.subscriptions);
   for (const [index, fields] of asked.entries()) {
@@ -49,6 +53,18 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
       if (hasRoom) replays.push(fields);
       continue;
     }
+    if (isLatest(fields.filter)) {
+      // Values replace each other, so none needs QoS 2.
+      const inner = { ...fields, filter: withoutLatest(fields.filter), qos: Math.min(fields.qos, 1) as 0 | 1 };
+      const request = requestOf(context, session, inner, packet.identifier);
+      const known = [...context.shard.latest.subscriptionsOf(session), ...latest];
+      const isNew = known.every(({ filter }) => filter !== request.filter);
+      const hasRoom = !isNew || (left > 0 && known.length < LATEST_MAX);
+      codes[index] = hasRoom ? request.options.qos : REASON.quotaExceeded;
+      if (hasRoom) latest.push(request);
+      if (hasRoom && isNew) left -= 1;
+      continue;
+    }
     const request = requestOf(context, session, fields, packet.identifier);
     if (left <= 0 && context.shard.broker.subscriptionOf(session, request.filter) === undefined) {
       codes[index] = REASON.quotaExceeded;
@@ -58,7 +74,7 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
     accepted.push(index);
     requests.push(request);
   }
-  subscribeSession(context.shard, session, requests, (results) => {
+  const answer = (results: readonly SubscribeResult[]): void => {
     if (session.connection !== connection || connection.phase !== 'connected') return;
     for (const [i, { status }] of results.entries())
       codes[accepted[i]] = status === 'granted' ? requests[i].options.qos : REASON.quotaExceeded;
@@ -71,7 +87,15 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
       replayRetained(context.shard, session, requests[i], result);
     }
     for (const fields of replays) startReplay(context.shard, session, fields, packet.identifier);
-  });
+    if (latest.length > 0) context.shard.latest.start(session, latest);
+  };
+  subscribeSession(
+    context.shard,
+    session,
+    requests,
+    answer,
+    latest.length > 0 ? context.shard.latest.subscribe(session, latest) : undefined,
+  );
 }
 
 /** Null: it was granted. */
@@ -97,8 +121,10 @@ export function refusalOf(
 ): number {
   const replay = isReplay(given) ? parseReplay(given, context.shard.nowMs) : null;
   if (isReplay(given) && (replay === null || context.limits.replaysMax === 0)) return REASON.topicFilterInvalid;
-  const filter = replay === null ? withoutExclusive(given) : replay.filter;
-  if (isExclusive(given) && (!context.limits.allowsExclusive || isExclusive(filter))) return REASON.topicFilterInvalid;
+  if (isLatest(given) && (hasSpecialPrefix(withoutLatest(given)) || context.limits.replaysMax === 0)) return REASON.topicFilterInvalid;
+  const filter = replay?.filter ?? withoutLatest(withoutExclusive(given));
+  if (isExclusive(given) && (!context.limits.allowsExclusive || isExclusive(filter) || isLatest(withoutExclusive(given))))
+    return REASON.topicFilterInvalid;
   const check = checkFilter(filter, context.limits.topicLevelsMax);
   if (check === 'malformed' || (check === 'shared' && filter !== given)) return REASON.topicFilterInvalid;
   if (check === 'deep' || (filter.length > LONG_FILTER && !hasRoomFor(context, session))) return REASON.quotaExceeded;
@@ -135,14 +161,17 @@ export function onUnsubscribe(context: MqttContext, connection: MqttConnection, 
     return;
   }
   const isSubscribed = (filter: string): boolean => {
-    const routing = routingFilter(session.tenant, withoutExclusive(filter));
+    const routing = routingFilter(session.tenant, withoutLatest(withoutExclusive(filter)));
+    if (isLatest(filter)) return context.shard.latest.subscriptionsOf(session).some((known) => known.filter === routing);
     return context.shard.broker.subscriptionOf(session, routing) !== undefined;
   };
   const named = rewriteUnsubscribed(context.shard, session, packet.filters, isSubscribed);
   const filters = named.map((filter) => routingFilter(session.tenant, withoutExclusive(filter)));
   const existed = unsubscribeSession(context.shard, session, filters);
   for (const [i, did] of existed.entries()) if (did) tellUnsubscribed(context, session, named[i]);
-  const isKnown = existed.map((did, i) => did || endReplay(context.shard, session, named[i]));
+  const endLatest = (filter: string): boolean =>
+    isLatest(filter) && context.shard.latest.unsubscribe(session, routingFilter(session.tenant, withoutLatest(filter)));
+  const isKnown = existed.map((did, i) => endLatest(named[i]) || did || endReplay(context.shard, session, named[i]));
   const codes = isKnown.map((did) => (did ? REASON.success : REASON.noSubscriptionExisted));
   const { version, packetBytesMax } = connection;
   say(context, connection, encodeUnsuback({ version, packetId: packet.packetId, codes, reasonString: null, maxBytes: packetBytesMax }));

@@ -13,8 +13,10 @@ import {
   type OnAccepted,
   type PeerAddress,
   ROW_INTS,
+  type SendProgress,
   type SpaceId,
   type TopicId,
+  TRAFFIC,
   TRAFFIC_CELLS,
   type Transport,
   type VirtualSink,
@@ -230,6 +232,12 @@ export class NativeTransport implements Transport {
 
   outputBytesOf(connection: ConnectionId): number {
     return this.#reactor.outputBytesOf(connection) ?? 0;
+  }
+
+  sendProgressOf(connection: ConnectionId): SendProgress {
+    const written = this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut];
+    const [kernelBytes, confirmedBytes] = this.#reactor.sendProgressOf(connection) ?? [0, written];
+    return { openBytes: this.outputBytesOf(connection) + kernelBytes, confirmedBytes };
   }
 
   registerSpace(bytes: Uint8Array): SpaceId {

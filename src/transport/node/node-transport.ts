@@ -13,8 +13,11 @@ import {
   type ConnectionOptions,
   type OnAccepted,
   type PeerAddress,
+  type SendProgress,
   type SpaceId,
   type TopicId,
+  TRAFFIC,
+  TRAFFIC_CELLS,
   type Transport,
   type VirtualSink,
 } from '../ports.js';
@@ -248,6 +251,10 @@ export class NodeTransport implements Transport {
 
   outputBytesOf(connection: ConnectionId): number {
     return this.#reactor.table.find(connection)?.waitingBytes ?? 0;
+  }
+
+  sendProgressOf(connection: ConnectionId): SendProgress {
+    return { openBytes: this.outputBytesOf(connection), confirmedBytes: this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut] };
   }
 
   registerSpace(bytes: Uint8Array): SpaceId {

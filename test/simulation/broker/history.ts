@@ -143,6 +143,7 @@ export interface Replays {
   readonly last: readonly ReplayedMessage[];
   /** What a viewer got that began during the run; null if its connection has ended. */
   readonly followed: readonly ReplayedMessage[] | null;
+  readonly latest: readonly ReplayedMessage[] | null;
 }
 
 export class History {

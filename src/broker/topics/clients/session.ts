@@ -143,6 +143,8 @@ export abstract class Session {
   shares: Shares | null = null;
   /** The replays of its connection. */
   replays: Replays | null = null;
+  /** Its connection has `$latest/` subscriptions. */
+  hasLatest = false;
   /** Null unless a SUBSCRIBE is unanswered. */
   openSubscribes: OpenSubscribes | null = null;
   /** The exclusive filters whose claims are in flight. Null if it has never claimed one. */
@@ -475,6 +477,10 @@ export abstract class Session {
 
   closeReplays(): void {
     this.replays = null;
+  }
+
+  useLatest(hasLatest: boolean): void {
+    this.hasLatest = hasLatest;
   }
 
   openMarks(): DeliveryMarks {

@@ -70,13 +70,13 @@ export function deliverMissed(context: ShardContext, { group, sequence, tenant, 
     if (isOwed && receiver.qos > 0 && mayBePublisher(receiver)) receiver.subscriber.connection?.end(CAUSE.quotaExceeded, MAY_BE_OWN);
 }
 
-/** Ends the connections of clean sessions that may have missed QoS 1 or 2 messages of a group. @returns how many. */
+/** Ends the connections of clean sessions that may have missed QoS 1 or 2 messages of a group, and of `$latest/` viewers. @returns how many. */
 export function* endReceiversOf(context: ShardContext, group: GroupId): Task<number> {
   const { broker } = context;
   const mayMatch = (filter: string): boolean => /[+#]/.test(filter) || broker.compileRoute(filter).log?.group === group;
   const isOwed = (session: Session): boolean =>
     broker.subscriptionsOf(session).some(({ filter, options }) => options.qos > 0 && !isShared(filter) && mayMatch(filter));
-  let ended = 0;
+  let ended = yield* context.latest.endViewers(mayMatch, TOO_FAR_BEHIND);
   yield* eachSession(context, (session) => {
     if (session.durable !== null || session.connection === null || !isOwed(session)) return;
     ended += 1;

@@ -20,6 +20,8 @@ export interface ReplayRequest {
   readonly places: ReplayPlaces;
   /** latest: which record of each topic is the last, in what is there now. chosen: exactly the records at the places. */
   readonly wants: 'all' | 'latest' | 'chosen';
+  /** The frames get no properties that name their records. A node of 0.11 adds them all the same. */
+  readonly isPlain?: boolean;
 }
 
 export interface Replayed {
@@ -28,6 +30,8 @@ export interface Replayed {
   readonly frames: Uint8Array;
   /** The id of the stream that each frame was read from. */
   readonly streamIds: readonly number[];
+  /** The timestamp of each frame's record. A node of 0.11 leaves them out. */
+  readonly timesMs?: readonly number[];
   /** For `latest`: where the last record of each topic is. */
   readonly latest: ReplayPlaces;
   /** The topic and the timestamp of each of those. A node of 0.11 leaves them out. */

@@ -28,13 +28,18 @@ export function isReplay(filter: string): boolean {
   return filter.startsWith(REPLAY_PREFIX);
 }
 
+/** Such a filter cannot follow `$replay/` or `$latest/`. */
+export function hasSpecialPrefix(filter: string): boolean {
+  return /^\$(?:replay|latest|share|queue|exclusive|delayed)(?:\/|$)/.test(filter);
+}
+
 /** @returns null if a filter with the prefix does not say from when, or for what. */
 export function parseReplay(text: string, nowMs: number): ReplayFilter | null {
   const end = text.indexOf('/', REPLAY_PREFIX.length);
   if (end < 0 || end + 1 === text.length) return null;
   const fromMs = parseFrom(text.slice(REPLAY_PREFIX.length, end), nowMs);
   const filter = text.slice(end + 1);
-  if (fromMs === null || /^\$(?:replay|share|queue|exclusive|delayed)(?:\/|$)/.test(filter)) return null;
+  if (fromMs === null || hasSpecialPrefix(filter)) return null;
   return { fromMs, isLast: text.startsWith(`${REPLAY_PREFIX}last/`), filter };
 }
 

@@ -20,18 +20,40 @@ export interface ReplayPart {
   chosen: readonly ChosenRecord[];
 }
 
-/** A subscription that begins in the past, on the side of the session. */
-export interface Replay {
-  /** As it was subscribed to. */
-  readonly text: string;
+/** Which messages are read. */
+export interface LogRange {
+  readonly tenant: string;
+  /** As clients of the tenant know it. */
   readonly filter: string;
-  readonly qos: 0 | 1 | 2;
-  readonly identifiers: Uint8Array | null;
   readonly fromMs: number;
+  /** `last` gives only the last message of each topic, and without the properties of a replay. */
+  readonly scope: 'all' | 'last-and-new' | 'last';
+}
+
+export interface ReadMessage {
+  /** A PUBLISH of MQTT 5. */
+  readonly frame: Uint8Array;
+  readonly streamId: number;
+  /** The timestamp of its record; 0 if a node of 0.11 has read it. */
+  readonly timeMs: number;
+}
+
+/** How far a front has read the logs. */
+export interface LogReading extends LogRange {
   readonly sinceMs: number;
   parts: readonly ReplayPart[];
   /** The latest record of each topic that any leader has named. It is emptied when all have answered. */
   readonly newest: Map<string, ChosenRecord>;
+  readonly onPiece: (messages: readonly ReadMessage[]) => void;
+}
+
+/** A subscription that begins in the past, on the side of the session. */
+export interface Replay {
+  /** As it was subscribed to. */
+  readonly text: string;
+  readonly qos: 0 | 1 | 2;
+  readonly identifiers: Uint8Array | null;
+  readonly reading: LogReading;
 }
 
 /** The replays of one connection. */

@@ -51,6 +51,7 @@ const TOPICS_MAX = 50_000;
 /** The open requests that a tick checks for a front that has died. */
 const CHECKS_PER_TICK = 1024;
 
+const NO_PROPERTIES = new Uint8Array(0);
 const NOTHING_REPLAYED: Replayed = { places: [], frames: new Uint8Array(0), streamIds: [], latest: [] };
 
 /** Serves replays from the groups that this shard leads. */
@@ -241,6 +242,7 @@ class FoundMessages {
   readonly #frames: Uint8Array[] = [];
   /** The stream of each of the frames. */
   readonly #streamIds: number[] = [];
+  readonly #timesMs: number[] = [];
   #bytes = 0;
 
   constructor(context: ShardContext, question: ReplayRequest) {
@@ -263,19 +265,20 @@ class FoundMessages {
   /** Takes the record if the replay wants it. */
   add(key: PartitionKey, topic: string, record: RecordBatch): void {
     const { nowMs, limits } = this.#context;
-    const { filter, sinceMs, fromMs } = this.#question;
+    const { filter, sinceMs, fromMs, isPlain } = this.#question;
     if (record.timestamp < fromMs || !matchesFilter(filter, topic) || isTooLong(record, limits.packetBytesMax)) return;
-    const message = messageOf(record, nowMs, replayProperties(key, record), Buffer.from(topic));
+    const message = messageOf(record, nowMs, isPlain === true ? NO_PROPERTIES : replayProperties(key, record), Buffer.from(topic));
     if (message === null || (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs)) return;
     const { frame } = message;
     frame[0] = record.timestamp < sinceMs ? frame[0] | 1 : frame[0] & ~1;
     this.#frames.push(frame);
     this.#streamIds.push(streamOf(key));
+    this.#timesMs.push(record.timestamp);
     this.#bytes += frame.length;
   }
 
   answer(places: ReplayPlaces): Replayed {
-    return { places, frames: Buffer.concat(this.#frames), streamIds: this.#streamIds, latest: [] };
+    return { places, frames: Buffer.concat(this.#frames), streamIds: this.#streamIds, timesMs: this.#timesMs, latest: [] };
   }
 }
 

@@ -7,6 +7,7 @@ import { WireWriter } from '../../../wire/writer.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
+import { withoutLatest } from '../latest/latest-filter.js';
 import type { ClientNames } from '../names/placeholders.js';
 import { checkFilter, isTopicName, parseShared } from '../names/topic-syntax.js';
 import { takeFrames } from '../publish/spread.js';
@@ -83,7 +84,7 @@ export function rewriteUnsubscribed(
 }
 
 function filterFor(rules: RewriteRules, session: Session, filter: string): string | null {
-  const inner = parseShared(filter)?.filter ?? filter;
+  const inner = parseShared(filter)?.filter ?? withoutLatest(filter);
   const rewritten = rules.ofSubscribe(inner);
   if (rewritten.kind === 'unchanged') return filter;
   const target = rewritten.kind === 'refused' ? null : targetFor(rewritten.parts, namesOf(session));

@@ -25,6 +25,7 @@ export function detachSession(context: ShardContext, connection: TopicConnection
   connection.deniedWill = null;
   session.becomeOffline();
   endReplays(context, session);
+  if (session.hasLatest) context.latest.onDisconnected(session);
   session.overflow?.end();
   context.plans.onSessionChanged(session);
   context.flow.throttle.releasePublishersOf(session);

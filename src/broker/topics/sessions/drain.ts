@@ -58,6 +58,7 @@ export function drainSession(context: ShardContext, session: Session): void {
   }
   if (session.retainedDelivery !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);
+  if (session.hasLatest) context.latest.onRoom(session);
   if (session.isReady) context.flow.throttle.releasePublishersOf(session);
 }
 

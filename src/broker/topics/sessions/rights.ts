@@ -49,14 +49,14 @@ function refresh(context: ShardContext, session: Session): void {
 }
 
 function isPartlyForbidden(context: ShardContext, session: Session): boolean {
-  return context.broker
-    .subscriptionsOf(session)
-    .some(({ filter, options }) => session.rights.maySubscribe(filterToMatch(plainFilter(filter)), options.qos) !== 'yes');
+  return [...context.broker.subscriptionsOf(session), ...context.latest.subscriptionsOf(session)].some(
+    ({ filter, options }) => session.rights.maySubscribe(filterToMatch(plainFilter(filter)), options.qos) !== 'yes',
+  );
 }
 
 /** Replays are no subscriptions of the broker: only the session knows of them. */
 function isReplayPartlyForbidden({ replays, rights }: Session): boolean {
-  return replays?.all.some(({ filter, qos }) => rights.maySubscribe(filter, qos) !== 'yes') ?? false;
+  return replays?.all.some(({ reading, qos }) => rights.maySubscribe(reading.filter, qos) !== 'yes') ?? false;
 }
 
 /**

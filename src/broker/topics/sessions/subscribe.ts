@@ -8,25 +8,29 @@ import { claimExclusive, releaseExclusive } from './exclusive.js';
 import { addFilters, announceFilters, dropFilter, isRepeated } from './kept-filters.js';
 import { OpenSubscribes } from './open-subscribes.js';
 
+type WhenReady = (goOn: () => void) => void;
+
 const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, retained: [], more: [] };
 
 /**
  * Subscribes a session to filters that its protocol has checked and its rights allow. `done` when every shard routes by them, and the rows of a session
  * that outlives its connection are durable; or, on a full disk, after a second, with what can be promised: nothing new. Results in order of the requests.
+ * @param whenReady calls back when the caller's own part of the answer is ready. Retained messages stay in order while it waits.
  */
 export function subscribeSession(
   context: ShardContext,
   session: Session,
   requests: readonly SubscribeRequest[],
   done: (results: readonly SubscribeResult[]) => void,
+  whenReady: WhenReady = (goOn) => goOn(),
 ): void {
   claimExclusive(context, session, requests, (isRefused) => {
     const free = requests.filter((request) => !isRefused(request));
     if (free.length === requests.length) {
-      subscribeFree(context, session, requests, done);
+      subscribeFree(context, session, requests, whenReady, done);
       return;
     }
-    subscribeFree(context, session, free, (results) => {
+    subscribeFree(context, session, free, whenReady, (results) => {
       const byRequest = new Map(free.map((request, i) => [request, results[i]]));
       done(requests.map((request) => byRequest.get(request) ?? NOT_GRANTED));
     });
@@ -38,6 +42,7 @@ function subscribeFree(
   context: ShardContext,
   session: Session,
   requests: readonly SubscribeRequest[],
+  whenReady: WhenReady,
   done: (results: readonly SubscribeResult[]) => void,
 ): void {
   const changesNothing = session.durable !== null && requests.every((request) => isRepeated(context, session, request));
@@ -51,7 +56,12 @@ function subscribeFree(
     return fresh;
   };
   announceFilters(session, requests);
-  subscribeInOrder(context, session, requests, (results, end) => {
+  subscribeInOrder(context, session, requests, (results, endDelivery) => {
+    const answer = (given: readonly SubscribeResult[]): void =>
+      whenReady(() => {
+        done(given);
+        endDelivery();
+      });
     for (const [i, { status, isNew }] of results.entries()) {
       if (status === 'granted' && isNew) open.noteNew(requests[i].filter);
       if (status === 'granted') continue;
@@ -62,8 +72,7 @@ function subscribeFree(
     if (changesNothing && (session.retainedDelivery?.unfinished.size ?? 0) > 0) noteRecord(context, session);
     if (changesNothing && isRowStored(session)) {
       close(true);
-      done(results);
-      end();
+      answer(results);
       return;
     }
     const refuse = (): void => {
@@ -73,8 +82,7 @@ function subscribeFree(
       isRefused = true;
       // The disk has no room for what would be promised. What the session had before stays.
       unsubscribeSession(context, session, close(false));
-      done(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
-      end();
+      answer(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
     };
     let isRefused = false;
     const isInTime = context.flow.patience.awaitRows(refuse);
@@ -83,8 +91,7 @@ function subscribeFree(
       endWait();
       if (!isInTime() || isRefused) return;
       close(true);
-      done(results);
-      end();
+      answer(results);
     };
     const granted = changesNothing ? [] : requests.filter((_, i) => results[i].status === 'granted');
     addFilters(context, session, granted, () => {

@@ -128,6 +128,7 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     allowsExclusive: mqtt.exclusive_subscriptions,
     replaysMax: mqtt.replays_max,
     lastValuesBytesMax: mqtt.last_values_bytes,
+    latestBytesMax: mqtt.latest_bytes,
     delayedMaxMs: mqtt.delayed_max,
     // A producer with an open transaction must not be forgotten, or its earlier epochs could write again.
     producerIdleMsMax: Math.max(settings.kafka.producer_id_expiration, settings.kafka.transaction_timeout_max),

@@ -49,5 +49,5 @@ export const EXCUSED: Readonly<Record<string, string>> = {
     journal.interval_flush journal.replicas cluster.accept_data_loss streams[].flush streams[].compact streams[].tombstone_time
     mqtt.retained_messages_max mqtt.retained_bytes_max mqtt.retained_payload_bytes_max mqtt.retained_expiry mqtt.retained_report_excess`,
   'A run has too few topics and bytes to reach its least value. Tests with real brokers cover it.': `mqtt.topics_max
-    mqtt.last_values_bytes storage.remote.evict_below`,
+    mqtt.last_values_bytes mqtt.latest_bytes storage.remote.evict_below`,
 };
