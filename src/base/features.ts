@@ -68,6 +68,10 @@ const LEVELS = {
   'last-values': 13,
   /** Operators can read the records of a stream by a topic filter. */
   'record-filters': 13,
+  /** Homes note when they were last running, and sessions can be listed by state and by when they were last seen. */
+  'last-seen': 13,
+  /** Operators can publish several messages at once, learn their places, and ask which sessions have acknowledged one. */
+  'message-places': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

@@ -84,6 +84,7 @@ import type { TenantFacts } from './topics/tenants/tenants.js';
 /** A spare turn starts no further piece of deferred work after this time. A piece takes about a millisecond. */
 const SPARE_MS = 2;
 /** The interval at which the disk space of published delayed messages is freed. */
+const WITHHELD_TICKS = 10;
 const TRIM_TICKS = 50;
 /** Limits the rounds of delivery in one turn to members of shared subscriptions that do not acknowledge. */
 const QUEUE_ROUNDS_MAX = 8;
@@ -467,6 +468,7 @@ export class BrokerEngine {
     this.#batches.onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
+    if (this.#ticks % WITHHELD_TICKS === 0) context.observers.settleWithheld();
     context.delayed.reportCount();
     context.gate.onTick();
     measureStorage(context, this.#storage, this.#ticks);

@@ -48,6 +48,11 @@ export const CONSUMER_LIST = defineQuestion({
     total: z.int(),
     totalLag: z.number().describe('The lag of the consumers on all pages'),
     isTotalLowerBound: z.boolean().describe('The true total may be higher'),
+    sessionsAgeMs: z
+      .number()
+      .nullable()
+      .optional()
+      .describe('The age of the figures of offline MQTT sessions, which a large fleet counts seldom; null until they are counted'),
     isPartial: z.boolean().describe('There are too many consumer groups or shared subscriptions to rank; a filter finds the others'),
     silent: silentField,
   }),

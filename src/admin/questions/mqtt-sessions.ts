@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { SessionSort } from '../../broker/operator/ports.js';
+import type { SessionSort, SessionStateFilter } from '../../broker/operator/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import {
   type AskOf,
@@ -22,7 +22,7 @@ const sessionRow = {
   shard: z.int(),
   node: nodeField,
   state: z.string(),
-  sinceMs: z.number().nullable(),
+  sinceMs: z.number().nullable().describe('When the client connected; for an offline one, when it was last connected'),
   expirySeconds: z.number().nullable(),
   endsAtMs: z.number().nullable(),
   version: z.int(),
@@ -50,6 +50,9 @@ const sessionPage = openObject({
   ...sessionRow,
   queued: z.int().describe('Messages that wait in memory; `waiting` includes them'),
   queuedBytes: z.number(),
+  excess: openObject({ messages: z.int(), sentence: z.string() })
+    .optional()
+    .describe('The waiting messages that the limits of its queue will drop when the client returns'),
   filters: z.array(openObject({ filter: z.string(), options: openObject({ qos: z.int() }) })),
   cursors: z.array(
     openObject({ group: z.int(), owner: z.int(), floor: z.number(), next: z.number(), taken: z.int(), isLive: z.boolean() }),
@@ -70,7 +73,8 @@ export const SESSION_PAGE = openObject({
 
 export const SESSION_END = openObject({ clientId: z.string() });
 
-export const SESSION_SORTS: readonly SessionSort[] = ['name', 'queued', 'drops', 'behindMs'];
+export const SESSION_SORTS: readonly SessionSort[] = ['name', 'queued', 'drops', 'behindMs', 'lastSeen'];
+export const SESSION_STATES: readonly SessionStateFilter[] = ['connected', 'offline'];
 
 const sessionAsk = z.strictObject({
   clientId: z.string().max(65_535).describe('Client id'),
@@ -84,7 +88,14 @@ export const SESSIONS = defineQuestion({
     ...pageAsk,
     match: z.string().max(65_535).default('').describe('Only this client id; * and ? are wildcards'),
     tenant: tenantPatternAsk,
-    sort: z.enum(SESSION_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
+    state: z
+      .enum(['', ...SESSION_STATES])
+      .default('')
+      .describe('Only sessions in this state; all by default'),
+    sort: z
+      .enum(SESSION_SORTS)
+      .default('name')
+      .describe('Sorts by this value, largest first; name sorts by tenant and client id, and lastSeen has the longest offline first'),
   }),
   answers: countedPageOf(openObject(sessionRow)),
   http: { method: 'GET', path: '/mqtt/sessions' },

@@ -73,11 +73,13 @@ export interface StoredMessage {
 export interface SubscribeRequest {
   readonly filter: string;
   readonly options: SubscriptionOptions;
+  /** Present if the subscription has existed before, on another shard or in another process. */
+  readonly sinceMs?: number;
 }
 
 /** A subscription that exists. */
 export interface HeldSubscription extends SubscribeRequest {
-  /** When it was made, in milliseconds since the epoch. */
+  /** When it was made, or began to keep messages for a persistent session. Milliseconds since the epoch; 0 if it is older than format 22. */
   readonly sinceMs: number;
 }
 

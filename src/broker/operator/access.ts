@@ -3,6 +3,7 @@ import { type AccessAction, isTopicAction, type TopicAction } from '../../base/a
 import { sessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../topics/context.js';
 import { topicToAsk } from '../topics/delayed/delayed-topic.js';
+import { withoutLatest } from '../topics/latest/latest-filter.js';
 import { filterToMatch, fullFilter } from '../topics/names/topic-syntax.js';
 import { targetFor } from '../topics/rewrite/rewrite-rule.js';
 import type { HeldTopics } from '../topics/streams/held-topics.js';
@@ -41,8 +42,13 @@ function testAccess(
   const identity = there ?? given;
   const isOfSession = there !== null;
   const roles = context.access.rights.rolesOf(identity);
+  const ban = context.gate.banOf(identity);
+  if (ban !== null) {
+    const sentence = `the client cannot connect, because of the ${ban.kind} ban "${ban.value}"`;
+    return { verdict: 'deny', rules: [], sentence, topic, isOfSession, roles };
+  }
   if (!isTopicAction(action)) return { ...decideOnName(context, identity, action, held), topic, isOfSession, roles };
-  const asked = action === 'subscribe' ? filterToMatch(fullFilter(topic)) : topic;
+  const asked = action === 'subscribe' ? filterToMatch(fullFilter(withoutLatest(topic))) : topic;
   const renamed = rewritten(context, identity, action, asked);
   const inside = action === 'publish' ? topicToAsk(renamed) : renamed;
   if (inside === '')

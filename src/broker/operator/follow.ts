@@ -46,8 +46,9 @@ function beginFollow(context: ShardContext, { id, tenant, topic, payload }: Foll
   const followed = (receiver: Receiver<Session>, group: string): FollowedReceiver => {
     return { receiver, group, sentUs: 0, acknowledgedUs: 0, packetId: 0 };
   };
-  const receivers = route.receivers.slice(0, FOLLOWED_RECEIVERS_MAX).map((receiver) => followed(receiver, ''));
-  let count = route.receivers.length + asleep;
+  const clients = route.receivers.flatMap((receiver) => context.latest.viewersBehind(receiver.subscriber) ?? receiver);
+  const receivers = clients.slice(0, FOLLOWED_RECEIVERS_MAX).map((receiver) => followed(receiver, ''));
+  let count = clients.length + asleep;
   for (const { key, members } of route.shared) {
     count += members.length;
     for (const member of members.slice(0, FOLLOWED_RECEIVERS_MAX - receivers.length)) receivers.push(followed(member, key));

@@ -1,18 +1,24 @@
+import { runTask } from '../../base/task.js';
 import { plainFilter } from '../../base/tenant-names.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { SubscribeRequest } from '../core/model.js';
 import { CAUSE } from '../topics/cause.js';
 import { EXPIRY_NEVER, type Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
+import { forecastExcess } from '../topics/cursors/forecast.js';
 import { whenSaved } from '../topics/cursors/turn.js';
+import type { StoredSession } from '../topics/homes/ports.js';
+import { latestOf } from '../topics/latest/latest-of.js';
+import { excessSentence } from '../topics/observe/findings.js';
 import type { DurableSession } from '../topics/sessions/durable-session.js';
 import { withSession } from '../topics/sessions/find-session.js';
 import type { SessionView } from '../topics/sessions/from-rows.js';
+import { lastSeenOf, sessionRowOf } from '../topics/sessions/rows.js';
 import { endSession } from '../topics/sessions/session-end.js';
 import { dropsNow } from './drops-now.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 import { forEachSession, type SessionPatterns, viewOf } from './matching-sessions.js';
-import type { PlaceInOrder, SessionSort } from './ports.js';
+import type { PlaceInOrder, SessionSort, SessionStateFilter } from './ports.js';
 
 /* What an operator sees of the sessions of this shard, and the end of one by his hand. */
 
@@ -42,7 +48,7 @@ export interface SessionSummary {
   readonly clientId: string;
   readonly tenant: string;
   readonly state: 'connected' | 'connecting' | 'away';
-  /** Milliseconds since the epoch; null: not known, for the session never expires. */
+  /** When its client connected, or was last connected. Milliseconds since the epoch; null: not known. */
   readonly sinceMs: number | null;
   /** Seconds that it outlives its connection; null: for ever. */
   readonly expirySeconds: number | null;
@@ -63,6 +69,8 @@ export interface SessionSummary {
 
 export interface SessionDetails extends SessionSummary {
   readonly queuedBytes: number;
+  /** Present if the client would not get all that waits if it returned now. */
+  readonly excess?: { readonly messages: number; readonly sentence: string };
   readonly filters: readonly SubscribeRequest[];
   readonly cursors: readonly {
     readonly group: GroupId;
@@ -84,6 +92,8 @@ export interface SessionDetails extends SessionSummary {
 
 export interface SessionsAsk extends PlaceInOrder, SessionPatterns {
   readonly sort: SessionSort;
+  /** A node of 0.11 leaves it out. */
+  readonly state?: SessionStateFilter;
   readonly limit: number;
 }
 
@@ -101,8 +111,9 @@ interface SessionSite {
 
 /** Lists the first matching sessions after the cursor. */
 async function listSessions({ context }: SessionSite, { ask }: { readonly ask: SessionsAsk }): Promise<SessionsFound> {
-  await context.cursors.survey.known(context);
-  const { after, afterValue, limit, sort } = ask;
+  const { after, afterValue, limit, sort, state = '' } = ask;
+  const { survey } = context.cursors;
+  if (sort === 'queued' || sort === 'behindMs') await survey.known(context);
   let total = 0;
   const find = async (count: number): Promise<FirstKeys> => {
     const first = new FirstKeys(after, count, afterValue);
@@ -114,16 +125,20 @@ async function listSessions({ context }: SessionSite, { ask }: { readonly ask: S
     await forEachSession(
       context,
       ask,
-      (session) => offer(session.key, rankOf(context, session, sort)),
-      (key) => offer(key, rankOfSleeping(context, key, sort)),
+      (session) => {
+        if (state === '' || (state === 'offline') === (session.connection === null)) offer(session.key, rankOf(context, session, sort));
+      },
+      state === 'connected' ? null : (key) => offer(key, rankOfSleeping(context, key, sort)),
     );
+    // Other orders need no survey of all sessions, which takes seconds in a large fleet.
+    if (sort !== 'queued' && sort !== 'behindMs') await survey.refresh(context, first.keys);
     return first;
   };
   const { rows } = await firstRows(limit, find, (key) => {
     const view = viewOf(context, key);
     if (view === null) return null;
     const { durable } = view.session;
-    const backlog = context.cursors.survey.ofSleeping(key);
+    const backlog = survey.ofSleeping(key);
     if (durable !== null && backlog !== undefined) {
       durable.noteSurvey(backlog.waiting, backlog.oldestMs);
     }
@@ -142,7 +157,15 @@ function rankOfSleeping({ homes, cursors: { survey } }: ShardContext, key: strin
       return homes.sleeping.sleepOf(key)?.drops ?? 0;
     case 'behindMs':
       return TIME_MS_MAX - Math.min(TIME_MS_MAX, survey.ofSleeping(key)?.oldestMs ?? TIME_MS_MAX);
+    case 'lastSeen':
+      return TIME_MS_MAX - (homes.sleeping.sleepOf(key)?.lastSeenMs ?? lastSeenInRows(homes.sleeping.rowsOf(key)));
   }
+}
+
+/** Of a session that fell asleep before format 22. */
+function lastSeenInRows(stored: StoredSession | null): number {
+  const row = stored === null ? null : sessionRowOf(stored.session);
+  return row === null ? 0 : lastSeenOf(row);
 }
 
 function rankOf(context: ShardContext, session: Session, sort: SessionSort): number {
@@ -156,6 +179,8 @@ function rankOf(context: ShardContext, session: Session, sort: SessionSort): num
       return dropsNow(context, session);
     case 'behindMs':
       return TIME_MS_MAX - Math.min(TIME_MS_MAX, behindSince(context, session)); // An age would grow from one page to the next.
+    case 'lastSeen':
+      return session.connection === null ? TIME_MS_MAX - (durable?.lastSeenMs ?? 0) : 0;
   }
 }
 
@@ -173,7 +198,15 @@ export function behindOf(context: ShardContext, session: Session): number | null
 }
 
 function showSession({ context, inTurn }: SessionSite, { clientId: key }: { readonly clientId: string }): Promise<SessionDetails | null> {
-  const show = (session: Session | undefined): SessionDetails | null => (session === undefined ? null : detailsOf(context, session));
+  const show = (session: Session | undefined): Promise<SessionDetails> | null => {
+    if (session === undefined) return null;
+    const details = detailsOf(context, session);
+    return new Promise((resolve) =>
+      runTask(context, forecastExcess(context, session), undefined, (excess) =>
+        resolve(excess === null ? details : { ...details, excess: { messages: excess.messages, sentence: excessSentence(excess) } }),
+      ),
+    );
+  };
   return new Promise((resolve) => inTurn(() => resolve(withSession(context, key, show))));
 }
 
@@ -184,7 +217,7 @@ function detailsOf(context: ShardContext, session: Session): SessionDetails {
   return {
     ...summaryOf(context, { session, subscriptions }),
     queuedBytes: session.queue?.bytes ?? 0,
-    filters: subscriptions.map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
+    filters: [...subscriptions.map(({ filter, options }) => ({ filter: plainFilter(filter), options })), ...latestOf(context, session)],
     cursors: (durable?.cursors.views() ?? []).map(({ group, floor, next, length, isLive }) => {
       return { group, floor, next, taken: length, isLive };
     }),
@@ -246,12 +279,12 @@ function summaryOf(context: ShardContext, { session, subscriptions }: SessionVie
     clientId: session.clientId,
     tenant: session.tenant,
     state: session.slot >= 0 ? 'connected' : isAway ? 'away' : 'connecting',
-    sinceMs: !isAway ? session.claimedAtMs : isForEver ? null : endsAtMs - expirySeconds * 1000,
+    sinceMs: isAway ? durable?.lastSeenMs || null : session.claimedAtMs,
     expirySeconds: isForEver ? null : expirySeconds,
     endsAtMs: isAway && Number.isFinite(endsAtMs) ? endsAtMs : null,
     version: session.version,
     isDurable: durable !== null,
-    subscriptions: subscriptions.length,
+    subscriptions: subscriptions.length + context.latest.subscriptionsOf(session).length,
     queued: session.queue?.length ?? 0,
     inFlight: (session.outbound?.inFlight ?? 0) + (durable?.restored?.flights.length ?? 0),
     drops: dropsNow(context, session),

@@ -4,6 +4,7 @@ import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { SubscribeRequest } from '../core/model.js';
 import type { Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
+import { latestOf } from '../topics/latest/latest-of.js';
 import { type SessionView, viewOfSleeping } from '../topics/sessions/from-rows.js';
 import { sessionRowOf } from '../topics/sessions/rows.js';
 
@@ -55,7 +56,7 @@ export function viewOf(context: ShardContext, key: string): SessionView | null {
 /** Lists the subscriptions of a session of this shard. For a sleeping one that is cheaper than `viewOf`. */
 export function subscriptionsOf(context: ShardContext, key: string): readonly SubscribeRequest[] {
   const session = context.sessions.get(key);
-  if (session !== undefined) return context.broker.subscriptionsOf(session);
+  if (session !== undefined) return [...context.broker.subscriptionsOf(session), ...latestOf(context, session)];
   const stored = context.homes.sleeping.rowsOf(key);
   return (stored && sessionRowOf(stored.session)?.subscriptions) ?? [];
 }

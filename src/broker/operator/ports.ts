@@ -10,8 +10,11 @@ export interface PlaceInOrder {
 export type ClientSort =
   'name' | 'messagesInRate' | 'messagesOutRate' | 'bytesInRate' | 'bytesOutRate' | 'queued' | 'inFlight' | 'drops' | 'connectedAtMs';
 
-/** Likewise of sessions. `queued`: what waits for the client, in memory and in the logs. */
-export type SessionSort = 'name' | 'queued' | 'drops' | 'behindMs';
+/** Likewise of sessions. `queued`: what waits for the client, in memory and in the logs. `lastSeen`: the longest offline first. */
+export type SessionSort = 'name' | 'queued' | 'drops' | 'behindMs' | 'lastSeen';
+
+/** Empty: all sessions. */
+export type SessionStateFilter = '' | 'connected' | 'offline';
 
 /** What a connection sent and got since it began, and per second over the last few. */
 export interface ClientTraffic {

@@ -1,7 +1,10 @@
-import { isRoutingName } from '../../base/tenant-names.js';
+import { eachInSteps } from '../../base/task.js';
+import { isRoutingName, routingName } from '../../base/tenant-names.js';
+import type { GroupId } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
+import { runInTurns } from '../core/turn-budget.js';
 import type { ShardContext } from '../topics/context.js';
 import { callerIn } from '../topics/gate/ports.js';
 import { isKept } from '../topics/gate/storage.js';
@@ -16,6 +19,8 @@ import { logOfFrame, routeOf } from '../topics/routes/route.js';
 
 /* A message that an operator publishes: it has no session and needs no access rule, but the quotas of its tenant apply. */
 
+const PUBLISH_STEP = 64;
+
 export interface OperatorMessage {
   readonly tenant: string;
   readonly topic: string;
@@ -27,6 +32,9 @@ export interface OperatorMessage {
   /** Empty: none. */
   readonly contentType: string;
   readonly userProperties: readonly (readonly [name: string, value: string])[];
+  readonly responseTopic?: string | undefined;
+  readonly correlationData?: Uint8Array | undefined;
+  readonly isUtf8?: boolean | undefined;
   /** Checks the tenant's quotas before the message is published. */
   readonly takesQuotas?: true;
 }
@@ -55,6 +63,46 @@ export interface LogPlace {
   readonly stream: number;
   readonly partition: number;
   readonly offset: number;
+}
+
+export interface PlacedMessage {
+  readonly outcome: OperatorPublished;
+  readonly place: LogPlace | null;
+  readonly hasSubscribers: boolean;
+}
+
+/** Returns the log group of each topic, or null if it has none. Only that group's leader learns the place of a message. */
+function locateTopics(
+  context: ShardContext,
+  { tenant, topics }: { readonly tenant: string; readonly topics: readonly string[] },
+): (GroupId | null)[] {
+  const { resolver } = context.broker.filters.versions;
+  return topics.map((topic) => (isTopicName(topic) ? (resolver.resolve(routingName(tenant, topic))?.group ?? null) : null));
+}
+
+/** Publishes the messages in their order. */
+async function publishPlaced(
+  context: ShardContext,
+  { messages }: { readonly messages: readonly OperatorMessage[] },
+): Promise<PlacedMessage[]> {
+  const results: Promise<PlacedMessage>[] = [];
+  const publishOne = (message: OperatorMessage): void =>
+    void results.push(new Promise((resolve) => publishAndPlace(context, message, resolve)));
+  await new Promise<void>((resolve) => runInTurns(context, eachInSteps(messages, PUBLISH_STEP, publishOne), resolve));
+  return await Promise.all(results);
+}
+
+function publishAndPlace(context: ShardContext, message: OperatorMessage, done: (placed: PlacedMessage) => void): void {
+  publishMessage(context, message, (outcome, place) => {
+    const isHeard = outcome === 'published' && (place === null || !isUnheard(context, message));
+    done({ outcome, place, hasSubscribers: isHeard });
+  });
+}
+
+/** On the shard that has stored the message. */
+function isUnheard(context: ShardContext, { tenant, topic }: OperatorMessage): boolean {
+  const route = routeOf(context, context.tenantOf(tenant), Buffer.from(topic));
+  return route.isUnheard && context.publishes.feed?.wants(tenant, topic) !== true;
 }
 
 /** `done` likewise. */
@@ -125,8 +173,9 @@ function spreadFrame(
   });
 }
 
-function frameOf({ qos, retain, payload, expirySeconds, contentType, userProperties }: OperatorMessage, topic: Uint8Array): Uint8Array {
-  const text = (value: string): Buffer => {
+function frameOf(message: OperatorMessage, topic: Uint8Array): Uint8Array {
+  const { qos, retain, payload, expirySeconds, contentType, responseTopic = '', correlationData, isUtf8, userProperties } = message;
+  const text = (value: string | Uint8Array): Buffer => {
     const bytes = Buffer.from(value);
     return Buffer.concat([Uint8Array.of(bytes.length >> 8, bytes.length & 0xff), bytes]);
   };
@@ -134,11 +183,18 @@ function frameOf({ qos, retain, payload, expirySeconds, contentType, userPropert
   expiry.writeUInt8(PROPERTY.messageExpiryInterval, 0);
   expiry.writeUInt32BE(expirySeconds, 1);
   const properties = Buffer.concat([
+    ...(isUtf8 === true ? [Uint8Array.of(PROPERTY.payloadFormatIndicator, 1)] : []),
     ...(expirySeconds === 0 ? [] : [expiry]),
     ...(contentType === '' ? [] : [Uint8Array.of(PROPERTY.contentType), text(contentType)]),
+    ...(responseTopic === '' ? [] : [Uint8Array.of(PROPERTY.responseTopic), text(responseTopic)]),
+    ...(correlationData === undefined ? [] : [Uint8Array.of(PROPERTY.correlationData), text(correlationData)]),
     ...userProperties.flatMap(([name, value]) => [Uint8Array.of(PROPERTY.userProperty), text(name), text(value)]),
   ]);
   return buildPublish({ version: 5, topic, qos, isRetained: retain, isDuplicate: false, packetId: qos === 0 ? 0 : 1, properties, payload });
 }
 
-export const PUBLISH_QUERIES = [{ name: 'publish', on: 'all', run: publishByOperator }] as const;
+export const PUBLISH_QUERIES = [
+  { name: 'publish', on: 'all', run: publishByOperator },
+  { name: 'locate-topics', on: 'all', isRepeatable: true, run: locateTopics },
+  { name: 'publish-placed', on: 'all', run: publishPlaced },
+] as const;

@@ -4,6 +4,7 @@ import { isRoutingName, plainFilter, routingFilter, sessionKey, splitSessionKey 
 import type { SubscribeRequest, SubscriptionOptions } from '../core/model.js';
 import type { Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
+import { isLatest, withoutLatest } from '../topics/latest/latest-filter.js';
 import { checkFilter, parseShared } from '../topics/names/topic-syntax.js';
 import { withSession } from '../topics/sessions/find-session.js';
 import { subscribeSession, unsubscribeSession } from '../topics/sessions/subscribe.js';
@@ -60,7 +61,7 @@ function wantedOf(context: ShardContext, key: string, ask: SubscriptionsAsk): Su
 
 function isWanted(filter: string, ask: SubscriptionsAsk): boolean {
   if (ask.filter !== '' && !matchesGlob(ask.filter, filter)) return false;
-  return ask.topic === '' || matchesFilter(parseShared(filter)?.filter ?? filter, ask.topic);
+  return ask.topic === '' || matchesFilter(parseShared(filter)?.filter ?? withoutLatest(filter), ask.topic);
 }
 
 interface SubscriptionName {
@@ -79,7 +80,8 @@ function addSubscription(context: ShardContext, ask: SubscriptionOptions & Subsc
 
 function subscribe(context: ShardContext, session: Session, ask: SubscriptionOptions & SubscriptionName): Subscribed | Promise<Subscribed> {
   const check = checkFilter(ask.filter, context.limits.topicLevelsMax);
-  if ((check !== 'ok' && check !== 'shared') || isRoutingName(parseShared(ask.filter)?.filter ?? ask.filter)) return 'bad-filter';
+  if ((check !== 'ok' && check !== 'shared') || isLatest(ask.filter) || isRoutingName(parseShared(ask.filter)?.filter ?? ask.filter))
+    return 'bad-filter';
   const { qos, noLocal, retainAsPublished, retainHandling, identifier } = ask;
   const request = {
     filter: routingFilter(ask.tenant, ask.filter),
@@ -92,9 +94,11 @@ function subscribe(context: ShardContext, session: Session, ask: SubscriptionOpt
 
 /** Null: there is no such session here. Else whether it had the filter. */
 function removeSubscription(context: ShardContext, { tenant, clientId, filter }: SubscriptionName): Promise<boolean | null> {
-  return withSession(context, sessionKey(tenant, clientId), (session) =>
-    session === undefined ? null : unsubscribeSession(context, session, [routingFilter(tenant, filter)])[0],
-  );
+  return withSession(context, sessionKey(tenant, clientId), (session) => {
+    if (session === undefined) return null;
+    const routing = routingFilter(tenant, withoutLatest(filter));
+    return isLatest(filter) ? context.latest.unsubscribe(session, routing) : unsubscribeSession(context, session, [routing])[0];
+  });
 }
 
 export const SUBSCRIPTION_QUERIES = [

@@ -132,7 +132,7 @@ export interface Broker<S> {
   /** Takes away everything a subscriber had: its session ended or moved. */
   forget(subscriber: S): void;
   /** Copies all subscriptions, of which a gateway has thousands. A step that concerns few of them must not call it. */
-  subscriptionsOf(subscriber: S): readonly SubscribeRequest[];
+  subscriptionsOf(subscriber: S): readonly HeldSubscription[];
   /** Is no copy, so the subscriptions must not change while the caller iterates. */
   filtersOf(subscriber: S): Iterable<string>;
   subscriptionCountOf(subscriber: S): number;

@@ -1,6 +1,15 @@
 import { assert } from '../../base/assert.js';
 import { SILENT_LOGGER } from '../../base/logger.js';
-import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from '../core/model.js';
+import type {
+  HeldSubscription,
+  LogTarget,
+  Receiver,
+  RetainedPlace,
+  ShardId,
+  StoredMessage,
+  SubscribeRequest,
+  SubscribeResult,
+} from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import { ShardFilters, type ShardFiltersParts } from './filters/shard-filters.js';
 import type { PeerMessage } from './peer-messages.js';
@@ -266,8 +275,8 @@ export class ShardBroker<S> implements Broker<S> {
     for (const subscription of this.#subscriptions.of(subscriber)) this.#withdraw(subscription);
   }
 
-  subscriptionsOf(subscriber: S): readonly SubscribeRequest[] {
-    return this.#subscriptions.of(subscriber).map(({ filter, options }) => ({ filter, options }));
+  subscriptionsOf(subscriber: S): readonly HeldSubscription[] {
+    return this.#subscriptions.of(subscriber).map(({ filter, options, sinceMs }) => ({ filter, options, sinceMs }));
   }
 
   filtersOf: Broker<S>['filtersOf'] = (subscriber) => this.#subscriptions.filtersOf(subscriber);
@@ -343,7 +352,7 @@ export class ShardBroker<S> implements Broker<S> {
     if (isNew) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
     if (known !== undefined) {
       this.#subscriptions.replaceOptions(known, options);
-    } else if (this.#subscriptions.add(subscriber, filter, options, nowMs) === null) {
+    } else if (this.#subscriptions.add(subscriber, filter, options, request.sinceMs ?? nowMs) === null) {
       order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);
       return;
     } else this.onSubscribed(filter, 1);

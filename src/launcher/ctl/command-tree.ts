@@ -27,7 +27,7 @@ import { JOURNAL } from './journal-verbs.js';
 import { CLIENTS } from './mqtt/clients.js';
 import { DELAYED, SHARED, SUBSCRIPTIONS, TOPICS } from './mqtt/delivery.js';
 import { FOLLOW_VERB } from './mqtt/follow.js';
-import { PUBLISH_VERB } from './mqtt/publish.js';
+import { PUBLISH_BATCH_VERB, PUBLISH_VERB } from './mqtt/publish.js';
 import { RETAINED } from './mqtt/retained.js';
 import { SLOW } from './mqtt/slow.js';
 import { SUBSCRIBE_VERB } from './mqtt/subscribe.js';
@@ -52,6 +52,7 @@ type CommandTable = Readonly<Record<string, (wordsBelow: readonly string[]) => V
 
 const MQTT_COMMANDS: CommandTable = {
   publish: () => PUBLISH_VERB,
+  'publish-batch': () => PUBLISH_BATCH_VERB,
   subscribe: () => SUBSCRIBE_VERB,
   subscription: () => SUBSCRIPTIONS,
   shared: () => SHARED,

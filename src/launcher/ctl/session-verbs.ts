@@ -4,6 +4,7 @@ import {
   SESSIONS as SESSION_LIST,
   SESSION_SHOW,
   SESSION_SORTS,
+  SESSION_STATES,
   type SessionPage,
   type SessionRow,
   type SessionsAsk,
@@ -41,9 +42,12 @@ export const SESSIONS: VerbGroup = {
         limitOption(),
         pattern('--match <pattern>', 'client identifiers'),
         pattern('--tenant <pattern>', 'tenants'),
-        new Option('--sort <order>', 'sort by this number, largest first, or by name').choices(SESSION_SORTS).default('name'),
+        new Option('--state <state>', 'only sessions in this state').choices(SESSION_STATES).default('', 'all'),
+        new Option('--sort <order>', 'sort by this number, largest first, or by name; lastSeen has the longest offline first')
+          .choices(SESSION_SORTS)
+          .default('name'),
       ],
-      examples: ['session list', "session list --match 'sensor-*' --limit 1000", 'session list --sort behindMs -o json'],
+      examples: ['session list', "session list --match 'sensor-*' --limit 1000", 'session list --state offline --sort lastSeen'],
       covers: [SESSION_LIST],
       run: (call, _args, flags) => listSessions(call, flags),
     }),
@@ -63,13 +67,13 @@ export const SESSIONS: VerbGroup = {
   ],
 };
 
-async function listSessions({ node, form, terminal }: RunCall, { limit, match, tenant, sort }: ListFlags): Promise<number> {
+async function listSessions({ node, form, terminal }: RunCall, { limit, match, tenant, state, sort }: ListFlags): Promise<number> {
   const sessions: SessionRow[] = [];
   let silence = joinSilence();
   let total = 0;
   for (let after: string | null = ''; after !== null && sessions.length < limit && !terminal.signal.aborted;) {
     const wanted = Math.min(limit - sessions.length, PAGE_MAX);
-    const page: CountedPage<SessionRow> = await node.put(SESSION_LIST, { after, limit: wanted, match, tenant, sort });
+    const page: CountedPage<SessionRow> = await node.put(SESSION_LIST, { after, limit: wanted, match, tenant, state, sort });
     sessions.push(...page.items);
     total = page.total;
     silence = joinSilence(silence, page);
@@ -130,6 +134,7 @@ function pageText(session: SessionPage): string {
     ['Expiry', expiryText(session)],
     ['Durable', isDurable ? 'yes' : 'no'],
     ['Queued', `${waitingText(session)} (${bytesText(queuedBytes)} in memory)`],
+    ...(session.excess === undefined ? [] : [['Over limit', session.excess.sentence] as const]),
     ['In flight', numberText(inFlight)],
     ['Dropped', numberText(session.drops)],
     ['Lag', behindText(session.behindMs)],

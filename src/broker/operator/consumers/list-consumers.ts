@@ -34,6 +34,8 @@ export interface ShardConsumers {
   readonly othersByStream: readonly (readonly [key: string, count: number])[];
   /** A source stopped at its limit, so some consumers are missing from both. */
   readonly isPartial: boolean;
+  /** The age of the backlogs of offline sessions; null while they are counted for the first time. A node of 0.11 leaves it out. */
+  readonly sessionsAgeMs?: number | null;
 }
 
 async function listConsumers(context: ShardContext, ask: ShardConsumersAsk): Promise<ShardConsumers> {
@@ -73,7 +75,8 @@ async function listConsumers(context: ShardContext, ask: ShardConsumersAsk): Pro
     consumers.push(facts);
     count(facts, -1);
   }
-  return { consumers, others, othersByStream: [...byStream], isPartial: isPartial || wanted?.isCut === true };
+  const sessionsAgeMs = ask.kind === '' || ask.kind === 'session' ? context.cursors.survey.ageMs(context) : 0;
+  return { consumers, others, othersByStream: [...byStream], isPartial: isPartial || wanted?.isCut === true, sessionsAgeMs };
 }
 
 export const CONSUMER_QUERIES = [

@@ -36,14 +36,16 @@ const DISTINCT_RECORDS_MAX = 16_384;
 const DOUBTFUL_SHARE = 0.25;
 
 /** A bridge has its own limits, and a client that was away only briefly has those of an active reader. */
-function limitsOf({ limits }: ShardContext, { identity, durable, claimedAtMs }: Session): QueueLimits {
-  if (identity?.queueLimits !== undefined) return identity.queueLimits;
-  if (claimedAtMs - (durable?.leftAtMs ?? 0) >= ACTIVE_MS) return limits;
+export function limitsOf({ limits }: ShardContext, session: Session, returnedAtMs: number = session.claimedAtMs): QueueLimits {
+  const { identity, durable } = session;
+  const own = identity === null ? durable?.queueLimits : identity.queueLimits;
+  if (own) return own;
+  if (returnedAtMs - (durable?.leftAtMs ?? 0) >= ACTIVE_MS) return limits;
   return { queueMessagesMax: limits.activeMessagesMax, queueBytesMax: limits.activeBytesMax };
 }
 
 /** Whether the limits have room for all that was published since the client left. The backlog that it had by then does not count. */
-function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queueBytesMax }: QueueLimits): boolean {
+export function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queueBytesMax }: QueueLimits): boolean {
   let messages = 0;
   let bytes = 0;
   for (const { sinceLeft } of groups) {
@@ -51,6 +53,11 @@ function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queu
     bytes += sinceLeft[1];
   }
   return messages <= queueMessagesMax && bytes <= queueBytesMax;
+}
+
+/** Whether a backlog that was only counted must be weighed. */
+export function mayExceed({ messages, bytes }: Pick<Backlog, 'messages' | 'bytes'>, limits: QueueLimits): boolean {
+  return messages > limits.queueMessagesMax || bytes > limits.queueBytesMax * DOUBTFUL_SHARE;
 }
 
 /** Asks, unless the session has missed no push. `pull` follows the last answer. */
@@ -193,8 +200,7 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
   durable.useBacklog(null);
   const limits = limitsOf(context, session);
   const { queueMessagesMax, queueBytesMax } = limits;
-  const mayBeTooMuch = backlog.messages > queueMessagesMax || backlog.bytes > queueBytesMax * DOUBTFUL_SHARE;
-  if (backlog.weighed === null && mayBeTooMuch) {
+  if (backlog.weighed === null && mayExceed(backlog, limits)) {
     weighBacklog(context, session, durable);
     return;
   }

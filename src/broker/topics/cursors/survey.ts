@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.js';
+import { ONE_STEP, runTask, type Task, wait } from '../../../base/task.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
@@ -47,7 +48,7 @@ interface Surveyed {
   readonly sleepingKey: string | null;
 }
 
-/** The sessions that the groups are asked about now. */
+/** Sessions that the groups are asked about now. */
 interface Batch {
   readonly sessions: readonly Surveyed[];
   readonly tickets: number[];
@@ -56,13 +57,16 @@ interface Batch {
   readonly askedMs: number;
   readonly waiting: number[];
   readonly oldestMs: number[];
+  readonly done: () => void;
 }
 
 /** On the shard that has the sessions. */
 export class BacklogSurvey {
-  #batch: Batch | null = null;
-  #left: Iterator<Surveyed | null> | null = null;
+  readonly #batches = new Set<Batch>();
+  #isUnderWay = false;
   #beganMs = 0;
+  /** When the last complete survey began. */
+  #knownSinceMs: number | null = null;
   #endedMs = Number.NEGATIVE_INFINITY;
   #freshMs = 0;
   readonly #waiters: (() => void)[] = [];
@@ -86,52 +90,64 @@ export class BacklogSurvey {
   /** What durable sessions say of their backlog is known when this resolves; where there are many, as of some time ago. */
   async known(host: SurveyHost): Promise<void> {
     const nowMs = host.clock.monotonicMs();
-    if (this.#left === null && this.#batch === null && nowMs - this.#endedMs >= this.#freshMs) {
+    if (!this.#isUnderWay && nowMs - this.#endedMs >= this.#freshMs) {
       this.#beganMs = nowMs;
-      this.#left = this.#candidates(host);
-      host.later(() => this.#step(host));
+      this.#isUnderWay = true;
+      const all = this.#survey(host, keysOf(host));
+      host.later(() => runTask(host, all, ONE_STEP, () => this.#onEnded(host)));
     }
-    const isUnderWay = this.#left !== null || this.#batch !== null;
-    if (isUnderWay && nowMs - this.#beganMs < WAIT_MS_MAX && (this.#endedMs === Number.NEGATIVE_INFINITY || this.#freshMs === 0))
+    if (this.#isUnderWay && nowMs - this.#beganMs < WAIT_MS_MAX && (this.#endedMs === Number.NEGATIVE_INFINITY || this.#freshMs === 0))
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
+  }
+
+  /** Surveys these sessions now. */
+  refresh(host: SurveyHost, keys: readonly string[]): Promise<void> {
+    return new Promise((resolve) => host.later(() => runTask(host, this.#survey(host, keys), ONE_STEP, resolve)));
+  }
+
+  /** The age of the oldest figures, in milliseconds. It is null until the first survey is complete. */
+  ageMs({ clock }: SurveyHost): number | null {
+    return this.#knownSinceMs === null ? null : Math.round(clock.monotonicMs() - this.#knownSinceMs);
   }
 
   onTick(host: SurveyHost): void {
     if (this.#waiters.length > 0 && host.clock.monotonicMs() - this.#beganMs >= WAIT_MS_MAX) this.#releaseWaiters();
-    const batch = this.#batch;
-    if (batch === null || host.clock.monotonicMs() - batch.askedMs < ANSWER_MS_MAX) return;
-    for (const ticket of batch.tickets) host.peers.forget(ticket);
-    batch.awaited = 0;
-    this.#maybeNext(host, batch);
+    for (const batch of [...this.#batches]) {
+      if (host.clock.monotonicMs() - batch.askedMs < ANSWER_MS_MAX) return;
+      for (const ticket of batch.tickets) host.peers.forget(ticket);
+      this.#finish(host, batch);
+    }
   }
 
-  /** Yields null for each session that needs no survey. */
-  *#candidates({ sessions, homes }: SurveyHost): Iterator<Surveyed | null> {
-    for (const { durable } of sessions.values()) {
-      const isBehind = durable !== null && !durable.isLive && durable.filters.size > 0;
-      if (durable !== null && !isBehind) durable.noteSurvey(0, 0);
-      yield isBehind ? { durable, sleepingKey: null } : null;
+  *#survey(host: SurveyHost, keys: Iterable<string>): Task {
+    let sessions: Surveyed[] = [];
+    let looks = 0;
+    for (const key of keys) {
+      const candidate = this.#candidate(host, key);
+      if (candidate !== null) sessions.push(candidate);
+      looks += 1;
+      if (looks < LOOKS_MAX && sessions.length < SESSIONS_MAX) continue;
+      yield* wait((resume) => this.#ask(host, sessions, resume));
+      sessions = [];
+      looks = 0;
+      yield;
     }
-    for (const key of homes.sleeping.keys()) {
+    yield* wait((resume) => this.#ask(host, sessions, resume));
+  }
+
+  /** Returns null if the session needs no survey. */
+  #candidate({ sessions, homes }: SurveyHost, key: string): Surveyed | null {
+    const awake = sessions.get(key)?.durable;
+    if (awake === undefined) {
       const durable = homes.sleeping.sleepOf(key)?.keptFilters === 0 ? null : this.#readSleeping(key);
-      yield durable && { durable, sleepingKey: key };
+      return durable && { durable, sleepingKey: key };
     }
+    if (awake !== null && !awake.isLive && awake.filters.size > 0) return { durable: awake, sleepingKey: null };
+    awake?.noteSurvey(0, 0);
+    return null;
   }
 
-  #step(host: SurveyHost): void {
-    const sessions: Surveyed[] = [];
-    for (let looks = 0; looks < LOOKS_MAX && sessions.length < SESSIONS_MAX; looks += 1) {
-      const next = this.#left?.next();
-      if (next === undefined || next.done === true) {
-        this.#left = null;
-        break;
-      }
-      if (next.value !== null) sessions.push(next.value);
-    }
-    this.#ask(host, sessions);
-  }
-
-  #ask(host: SurveyHost, sessions: readonly Surveyed[]): void {
+  #ask(host: SurveyHost, sessions: readonly Surveyed[], done: () => void): void {
     const filters = sessions.map(({ durable }) => durable.positions());
     const places = sessions.flatMap(({ durable: { cursors } }, at) => cursors.behind().map(([group, next]) => ({ at, group, next })));
     const byLeader = host.peers.byLeader(places, ({ group }) => group);
@@ -142,9 +158,10 @@ export class BacklogSurvey {
       askedMs: host.clock.monotonicMs(),
       waiting: sessions.map(() => 0),
       oldestMs: sessions.map(() => Number.POSITIVE_INFINITY),
+      done,
     };
-    this.#batch = batch;
-    if (batch.awaited === 0) this.#maybeNext(host, batch);
+    this.#batches.add(batch);
+    if (batch.awaited === 0) this.#finish(host, batch);
     for (const ofLeader of byLeader) {
       const positions = new Map<number, (readonly [GroupId, Sequence])[]>();
       for (const { at, group, next } of ofLeader)
@@ -161,20 +178,22 @@ export class BacklogSurvey {
       batch.oldestMs[at] = Math.min(batch.oldestMs[at], oldestMs);
     }
     batch.awaited -= 1;
-    this.#maybeNext(host, batch);
+    if (batch.awaited === 0) this.#finish(host, batch);
   }
 
-  #maybeNext(host: SurveyHost, { sessions, awaited, waiting, oldestMs }: Batch): void {
-    if (awaited > 0) return;
-    this.#batch = null;
+  #finish(host: SurveyHost, batch: Batch): void {
+    const { sessions, waiting, oldestMs } = batch;
+    this.#batches.delete(batch);
     for (const [at, { durable, sleepingKey }] of sessions.entries()) {
       durable.noteSurvey(waiting[at], oldestMs[at]);
       if (sleepingKey !== null) this.#noteSleeping(host, sleepingKey, durable);
     }
-    if (this.#left !== null) {
-      host.later(() => this.#step(host));
-      return;
-    }
+    batch.done();
+  }
+
+  #onEnded(host: SurveyHost): void {
+    this.#isUnderWay = false;
+    this.#knownSinceMs = this.#beganMs;
     this.#endedMs = host.clock.monotonicMs();
     const tookMs = this.#endedMs - this.#beganMs;
     this.#freshMs = tookMs < QUICK_MS ? 0 : tookMs * FRESH_TIMES;
@@ -189,4 +208,9 @@ export class BacklogSurvey {
   #releaseWaiters(): void {
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
+}
+
+function* keysOf({ sessions, homes }: SurveyHost): Iterable<string> {
+  yield* sessions.keys();
+  yield* homes.sleeping.keys();
 }

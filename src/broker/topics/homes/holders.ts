@@ -134,6 +134,10 @@ export class Holders {
     });
   }
 
+  get isEmpty(): boolean {
+    return this.#holders.size === 0;
+  }
+
   frontOf(key: string): Front | undefined {
     return this.#holderOf(key)?.front;
   }

@@ -14,12 +14,14 @@ import type { Change } from './requests.js';
     holder              [front, epoch, serial]: who saved the session last, and its last change that had wills or messages
                         While the session sleeps (format 19), the fields of `Sleep` and the ids of its wants follow in the same array.
     starts              [[group, sequence], ...]: where the session begins in groups that its `progress` does not have yet
+    running             one row with an empty key: [when the home was last running] (format 22)
 */
 const SESSION = 'session';
 const PROGRESS = 'progress';
 const AMENDMENT = 'amendment';
 const HOLDER = 'holder';
 const STARTS = 'starts';
+const RUNNING = 'running';
 
 export type HolderRow = readonly [front: Front, epoch: number, serial: number];
 
@@ -30,6 +32,7 @@ type SleepFields = readonly [
   drops: number,
   placedRevision: number,
   wants: readonly number[],
+  lastSeenMs?: number | null,
 ];
 
 export interface StoredSleep extends Sleep {
@@ -73,8 +76,8 @@ export class HomeRows {
   sleepOf(key: string): StoredSleep | null {
     const row = this.#unpack<HolderRow | readonly [...HolderRow, ...SleepFields]>(HOLDER, key);
     if (row === null || row.length === 3) return null;
-    const [, , , dueMs, subscriptions, keptFilters, drops, placedRevision, wants] = row;
-    return { dueMs, subscriptions, keptFilters, drops, placedRevision, wants };
+    const [, , , dueMs, subscriptions, keptFilters, drops, placedRevision, wants, lastSeenMs] = row;
+    return { dueMs, subscriptions, keptFilters, drops, placedRevision, wants, lastSeenMs: lastSeenMs ?? undefined };
   }
 
   /** @returns false if the rows have this change already, so that its wills and messages must not be sent again. */
@@ -100,6 +103,15 @@ export class HomeRows {
     return true;
   }
 
+  get lastRunningMs(): number {
+    return this.#unpack<readonly [number]>(RUNNING, '')?.[0] ?? 0;
+  }
+
+  /** Writes nothing in a home without stored sessions. */
+  noteRunning(nowMs: number): void {
+    if (this.#log.table(SESSION).size > 0) this.#log.table(RUNNING).put('', pack([nowMs]));
+  }
+
   startsOf(key: string): GroupPositions {
     return this.#unpack<GroupPositions>(STARTS, key) ?? [];
   }
@@ -123,6 +135,6 @@ export class HomeRows {
   }
 }
 
-function fieldsOf({ dueMs, subscriptions, keptFilters, drops, placedRevision, wants }: StoredSleep): SleepFields {
-  return [dueMs, subscriptions, keptFilters, drops, placedRevision, wants];
+function fieldsOf({ dueMs, subscriptions, keptFilters, drops, placedRevision, wants, lastSeenMs }: StoredSleep): SleepFields {
+  return [dueMs, subscriptions, keptFilters, drops, placedRevision, wants, lastSeenMs ?? null];
 }

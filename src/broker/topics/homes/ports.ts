@@ -21,6 +21,8 @@ export interface Sleep {
   readonly drops: number;
   /** See `DurableSession.placedRevision`. */
   readonly placedRevision: number;
+  /** See `DurableSession.lastSeenMs`. Since format 22. */
+  readonly lastSeenMs?: number | undefined;
 }
 
 export interface SessionCounts {
@@ -43,6 +45,8 @@ export interface SleepingSessions {
 export interface Homes {
   readonly sleeping: SleepingSessions;
   rowsOf(home: GroupLog, key: string): StoredSession | null;
+  /** A time at which the session's home, which is led here, was running: at most half a minute before it last stopped. 0 if unknown. */
+  lastRunningMs(key: string): number;
   /** Undefined if there is no such session, or while it passes from one front to the next. */
   frontOf(home: GroupLog, key: string): Front | undefined;
   /**

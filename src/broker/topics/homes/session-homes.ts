@@ -13,6 +13,8 @@ import { SessionHome, type SharedByHomes } from './session-home.js';
 import { Sleepers } from './sleepers.js';
 
 const WAKE_STEP = 16;
+/** The accuracy of the time at which a crash has ended the connections. */
+const RUNNING_NOTE_MS = 30_000;
 
 /** The homes that this shard leads: one for each of its log groups on disk. */
 export class SessionHomes implements Homes {
@@ -22,6 +24,8 @@ export class SessionHomes implements Homes {
   readonly #shared: SharedByHomes;
   /** Follows changes of streams. It is a queue of its own, because publishes wait for it. */
   readonly #relocations: TaskQueue;
+  /** By the monotonic clock. */
+  #nextNoteMs = Number.POSITIVE_INFINITY;
 
   constructor(context: ShardContext) {
     const { leadership, peers } = context;
@@ -50,6 +54,10 @@ export class SessionHomes implements Homes {
 
   rowsOf(log: GroupLog, key: string): StoredSession | null {
     return this.#of(log).rows.read(key);
+  }
+
+  lastRunningMs(key: string): number {
+    return this.#homeOf(key)?.rows.lastRunningMs ?? 0;
   }
 
   frontOf(log: GroupLog, key: string): Front | undefined {
@@ -85,6 +93,7 @@ export class SessionHomes implements Homes {
   }
 
   start(mayBeAlive: (front: Front) => boolean): void {
+    this.#nextNoteMs = this.#context.clock.monotonicMs() + RUNNING_NOTE_MS;
     this.relocate(() => true);
     for (const home of this.#homes.values()) home.start(mayBeAlive);
     // A tenant may have been deleted while this shard was not running.
@@ -100,6 +109,16 @@ export class SessionHomes implements Homes {
   onTick(nowMs: number): void {
     for (const { holders } of this.#homes.values()) holders.onTick(nowMs);
     this.sleeping.takeDue(nowMs, (keys) => this.#wakeAll(keys));
+    this.#maybeNoteRunning(nowMs);
+  }
+
+  /** One row for each home spares each connected session a row of its own. Sessions that are still to be restored need the old time. */
+  #maybeNoteRunning(nowMs: number): void {
+    const { clock, features, journal } = this.#context;
+    if (clock.monotonicMs() < this.#nextNoteMs || !this.#shared.restores.isIdle) return;
+    this.#nextNoteMs = clock.monotonicMs() + RUNNING_NOTE_MS;
+    if (!features.has('last-seen') || journal.state !== 'writable') return;
+    for (const { holders, rows } of this.#homes.values()) if (!holders.isEmpty) rows.noteRunning(nowMs);
   }
 
   #wakeAll(keys: Iterable<string>): void {

@@ -1,5 +1,5 @@
 import type { Task } from '../../../base/task.js';
-import type { SubscribeRequest } from '../../core/model.js';
+import type { Receiver, SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 
 /** The `$latest/` subscriptions of one shard's clients. Filters are routing names without that prefix. */
@@ -11,8 +11,8 @@ export interface Latest {
   /** @returns whether the session had that subscription. */
   unsubscribe(session: Session, filter: string): boolean;
   subscriptionsOf(session: Session): readonly SubscribeRequest[];
-  /** The sessions for which a subscriber of the broker stands, each with its subscription. Null if it is a client's own session. */
-  viewersBehind(subscriber: Session): readonly (readonly [Session, SubscribeRequest])[] | null;
+  /** The viewers for which a subscriber of the broker stands. Null if it is a client's own session. */
+  viewersBehind(subscriber: Session): readonly Receiver<Session>[] | null;
   /** The session's queue has become shorter, or its client has acknowledged something. */
   onRoom(session: Session): void;
   onDisconnected(session: Session): void;

@@ -2,10 +2,11 @@ import { awaitEach } from '../../../base/ask-all.js';
 import { RateLimitedLog } from '../../../base/rate-limited-log.js';
 import { eachInSteps, PASS_STEP, runTask, type Task } from '../../../base/task.js';
 import { plainFilter } from '../../../base/tenant-names.js';
-import type { SubscribeRequest } from '../../core/model.js';
+import type { Receiver, SubscribeRequest } from '../../core/model.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { MergedReceiver, Subscription } from '../routes/subscription.js';
 import { Feed, FeedSubscriber } from './feed.js';
 import { Passes } from './passes.js';
 import type { Latest } from './ports.js';
@@ -76,12 +77,13 @@ export class ShardLatest implements Latest {
     return Array.from(this.#viewers.get(session)?.views ?? [], ([filter, { options }]) => ({ filter, options }));
   }
 
-  viewersBehind(subscriber: Session): readonly (readonly [Session, SubscribeRequest])[] | null {
+  viewersBehind(subscriber: Session): readonly Receiver<Session>[] | null {
     if (!(subscriber instanceof FeedSubscriber)) return null;
     const { viewers, filter } = subscriber.feed;
-    return [...viewers].flatMap((session) =>
-      this.subscriptionsOf(session).flatMap((request) => (request.filter === filter ? [[session, request] as const] : [])),
-    );
+    return [...viewers].flatMap((session) => {
+      const view = this.#viewers.get(session)?.views.get(filter);
+      return view === undefined ? [] : new MergedReceiver(new Subscription(session, filter, view.options));
+    });
   }
 
   onRoom(session: Session): void {

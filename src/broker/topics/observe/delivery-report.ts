@@ -1,6 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { isKeptFrom, rightsOf } from '../sessions/rights.js';
+import { expectedRightsOf } from '../sessions/rights.js';
 import type { FollowedMessage, FollowedReceiver } from './followed-message.js';
 import { counted, secondsText } from './sentences.js';
 import { dropsOf } from './session-drops.js';
@@ -47,10 +47,11 @@ function fateOf(context: ShardContext, { fromMs, topic }: FollowedMessage, follo
   if (sentUs > 0 && packetId === 0) return { outcome: 'delivered', why: '', isSettled: true };
   if (sentUs > 0)
     return { outcome: 'delivered', why: `it has not acknowledged it${silenceOf(session, context.nowMs)}`, isSettled: session.slot < 0 };
-  if (session.hasEnded) return { outcome: 'dropped', why: 'its session ended before the delivery', isSettled: true };
-  if (session.slot >= 0 && isKeptFrom(context, session, { topic }))
-    return { outcome: 'refused', why: rightsOf(context, session).explain('receive', topic, 0, false), isSettled: true };
-  const dropped = dropsOf(session).find(({ lastAtMs }) => lastAtMs >= fromMs);
+  // A session that has left this front sleeps, or goes on elsewhere.
+  if (session.state === 'ended') return { outcome: 'dropped', why: 'its session ended before the delivery', isSettled: true };
+  const rights = expectedRightsOf(context, session);
+  if (!rights.mayReceive(topic)) return { outcome: 'refused', why: rights.explain('receive', topic, 0, false), isSettled: true };
+  const dropped = dropsOf(session).find(({ name, lastAtMs }) => name !== 'receiverDenied' && lastAtMs >= fromMs);
   if (dropped !== undefined) return { outcome: 'dropped', why: dropped.sentence, isSettled: true };
   if (session.slot < 0)
     return qos === 0

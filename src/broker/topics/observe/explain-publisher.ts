@@ -6,7 +6,7 @@ import { topicToAsk } from '../delayed/delayed-topic.js';
 import { SHED } from '../flow/overload.js';
 import type { Route } from '../ports.js';
 import { isSetApart } from '../publish/set-apart.js';
-import { rightsOf } from '../sessions/rights.js';
+import { expectedRightsOf } from '../sessions/rights.js';
 
 /** Why the broker does not read what a client sends just now. */
 export type PublisherPause = 'receivers' | 'disk' | 'shard' | 'rate' | 'answers';
@@ -42,7 +42,7 @@ export interface ExplainedPublisher {
 
 export function explainPublisher(context: ShardContext, session: Session, route: Route<Session>): ExplainedPublisher {
   const topic = topicToAsk(route.topic);
-  const rights = rightsOf(context, session);
+  const rights = expectedRightsOf(context, session);
   const ways = [
     ['QoS 0', 0, false],
     ['QoS 2', 2, false],

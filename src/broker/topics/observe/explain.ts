@@ -1,18 +1,23 @@
 import type { BanVerdict } from '../../../auth/ports.js';
 import { matchesFilter } from '../../../base/filter-match.js';
+import { runTask } from '../../../base/task.js';
 import { plainFilter, routingName, sessionKey } from '../../../base/tenant-names.js';
 import type { SubscriptionOptions } from '../../core/model.js';
 import { keepAliveMsOf, MS_PER_TICK } from '../clients/keep-alive.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { type Excess, forecastExcess } from '../cursors/forecast.js';
 import { countLeftovers } from '../cursors/leftovers.js';
+import { withoutLatest } from '../latest/latest-filter.js';
+import { latestOf } from '../latest/latest-of.js';
 import { filterToMatch, parseShared } from '../names/topic-syntax.js';
 import { namesOf } from '../rewrite/rewrite-names.js';
 import { targetFor } from '../rewrite/rewrite-rule.js';
 import { withSession } from '../sessions/find-session.js';
-import { rightsOf } from '../sessions/rights.js';
+import { expectedRightsOf } from '../sessions/rights.js';
 import { type ExplainedPublisher, explainPublisher } from './explain-publisher.js';
 import type { RecentEvent } from './recent-events.js';
+import type { RefusedTopic } from './refused-topics.js';
 import { type DropFacts, dropsOf } from './session-drops.js';
 import type { RefusalFacts, SubscribeRefusal } from './session-refusals.js';
 import type { TurnedAway } from './turned-away.js';
@@ -58,6 +63,8 @@ export interface ExplainedSession {
   /** Whether the rules let it have messages of the topic, and which one decides, in words. */
   readonly mayReceive: boolean;
   readonly rule: string;
+  /** The rules were applied without the client's address and token, because the session has slept. */
+  readonly isLoginUnknown?: boolean;
   readonly isCongested: boolean;
   /** Bytes on the way to its socket. */
   readonly outputBytes: number;
@@ -73,6 +80,9 @@ export interface ExplainedSession {
   readonly acknowledged: number;
   /** Messages of the log that went by while nobody could keep them. */
   readonly gap: number;
+  /** The part of `gap` that is not among the drops yet, because the client has not been back. */
+  readonly uncounted?: number;
+  readonly excess?: Excess | null;
   readonly drops: readonly DropFacts[];
   /** Where it is in the log of the topic; null: it has no place there. */
   readonly place: { readonly next: number; readonly taken: number; readonly isLive: boolean } | null;
@@ -86,6 +96,8 @@ export interface Explanation {
   /** That keeps the client out now, as far as this shard knows its user and address. */
   readonly ban: BanVerdict | null;
   readonly turnedAway: TurnedAway | null;
+  /** The recent refusals of publishes to the topic, by any client of this shard. */
+  readonly refused?: RefusedTopic | null;
   /** The newest last. */
   readonly events: readonly RecentEvent[];
   /** This shard has the retained message of the topic. */
@@ -114,6 +126,7 @@ function explain(context: ShardContext, { tenant, clientId, topic }: ExplainAsk)
     publisher: session === null ? null : explainPublisher(context, session, route),
     ban: context.gate.banOf({ tenant, clientId, user, address }),
     turnedAway,
+    refused: context.observers.refusedTopics.of(routing, context.nowMs),
     events: context.observers.recentEvents.of(key),
     isRetained: context.broker.firstRetained(routing).messages.length > 0,
     log: log === null ? null : { stream: log.stream, partition: log.partition, group: log.group, takesQos0: log.takesQos0 },
@@ -136,12 +149,15 @@ function explainInCluster(context: ShardContext, ask: ExplainAsk): Explanation |
 }
 
 function explained(context: ShardContext, session: Session, topic: string, group: number | null): ExplainedSession {
-  const subscriptions = context.broker.subscriptionsOf(session);
+  const subscriptions = [...context.broker.subscriptionsOf(session), ...latestOf(context, session)];
   const matching = subscriptions.flatMap(({ filter, options }): MatchingSubscription[] => {
     const plain = plainFilter(filter);
-    return matchesFilter(filterToMatch(plain), topic) ? [{ ...options, filter: plain, group: parseShared(plain)?.group ?? '' }] : [];
+    return matchesFilter(filterToMatch(withoutLatest(plain)), topic)
+      ? [{ ...options, filter: plain, group: parseShared(plain)?.group ?? '' }]
+      : [];
   });
-  const rights = rightsOf(context, session);
+  const rights = expectedRightsOf(context, session);
+  context.observers.settleWithheld();
   const { durable, outbound, expirySeconds, endsAtMs } = session;
   if (session.slot >= 0) context.observers.rates.settle(session.slot);
   const cursor = group === null ? undefined : durable?.cursors.get(group);
@@ -159,6 +175,7 @@ function explained(context: ShardContext, session: Session, topic: string, group
     refused: refusedFilters(session, rights, topic),
     mayReceive: rights.mayReceive(topic),
     rule: rights.explain('receive', topic, 0, false),
+    isLoginUnknown: session.identity === null,
     isCongested: session.isCongested,
     outputBytes: session.slot < 0 ? 0 : transport.outputBytesOf(session.slot),
     idleMs: session.slot < 0 ? 0 : (transport.now() - transport.activity[session.slot]) * MS_PER_TICK,
@@ -177,9 +194,9 @@ function explained(context: ShardContext, session: Session, topic: string, group
 function refusedFilters({ refusals }: Session, rights: Session['rights'], topic: string): RefusedFilter[] {
   const refused = refusals?.filters.list() ?? [];
   return refused
-    .filter(({ name }) => matchesFilter(filterToMatch(name), topic))
+    .filter(({ name }) => matchesFilter(filterToMatch(withoutLatest(name)), topic))
     .map((facts) => {
-      const filter = filterToMatch(facts.name);
+      const filter = filterToMatch(withoutLatest(facts.name));
       return { ...facts, isAllowedNow: rights.maySubscribe(filter, 0) !== 'no', rule: rights.explain('subscribe', filter, 0, false) };
     });
 }
@@ -198,9 +215,12 @@ async function explainWithLosses(context: ShardContext, ask: ExplainAsk, session
   const losses = new Promise<number>((resolve) =>
     durable === null ? resolve(0) : countLeftovers(context, durable, ({ lost }) => resolve(lost)),
   );
-  const [explanation, lost] = await Promise.all([explainInCluster(context, ask), losses]);
-  if (lost === 0 || explanation.session === null) return explanation;
-  return { ...explanation, session: { ...explanation.session, gap: explanation.session.gap + lost } };
+  const forecast = new Promise<Excess | null>((resolve) =>
+    session === undefined ? resolve(null) : runTask(context, forecastExcess(context, session), undefined, resolve),
+  );
+  const [explanation, uncounted, excess] = await Promise.all([explainInCluster(context, ask), losses, forecast]);
+  if (explanation.session === null) return explanation;
+  return { ...explanation, session: { ...explanation.session, gap: explanation.session.gap + uncounted, uncounted, excess } };
 }
 
 function wakeAndExplain(context: ShardContext, ask: ExplainAsk): Promise<Explanation> {

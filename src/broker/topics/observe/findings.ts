@@ -1,6 +1,10 @@
+import { DROP_REASONS } from '../../../telemetry/metrics/drops.js';
 import { KEEP_ALIVE_GRACE } from '../clients/keep-alive.js';
+import type { Excess } from '../cursors/forecast.js';
+import { isLatest } from '../latest/latest-filter.js';
 import { type AbsenceAsk, absenceSentences, rivalSentences } from './absence-findings.js';
 import type { ExplainedSession, MatchingSubscription, RefusedFilter } from './explain.js';
+import type { RefusedTopic } from './refused-topics.js';
 import { counted, secondsText, timeText } from './sentences.js';
 import type { DropFacts, SharedDropFacts } from './session-drops.js';
 
@@ -26,6 +30,8 @@ export interface FindingsAsk extends AbsenceAsk {
   readonly membersOf: (filter: string) => number;
   /** The drops of the shared subscriptions that match. */
   readonly sharedDrops: readonly SharedDropFacts[];
+  /** The recent refusals of publishes to the topic. */
+  readonly refused?: RefusedTopic | null;
   readonly now: number;
 }
 
@@ -51,13 +57,19 @@ export function findingsOf(ask: FindingsAsk): Findings {
     return { verdict: 'no', sentences: [...renamed, ...refused.map(refusedSentence), mismatchSentence(session, topic), ...entry] };
   }
   const matches = matching.map(matchSentence);
-  if (!session.mayReceive)
-    return { verdict: 'no', sentences: [...renamed, ...matches, `Access rules withhold the messages from it: ${session.rule}.`] };
+  if (!session.mayReceive) {
+    const caveat = session.isLoginUnknown === true ? ['Rules for its address or in its token are not known while it is offline.'] : [];
+    return {
+      verdict: 'no',
+      sentences: [...renamed, ...matches, `Access rules withhold the messages from it: ${session.rule}.`, ...caveat],
+    };
+  }
   const qosMax = Math.max(...matching.map(({ qos }) => qos));
   const state = session.state === 'connected' ? connectedFindings(session, qosMax, now) : awayFindings(session, qosMax, log);
   const some = [
     ...matching.flatMap((subscription) => partSentences(subscription, membersOf)),
     ...lossSentences(session),
+    ...(ask.refused ? [refusalSentence(ask.refused)] : []),
     ...ask.sharedDrops.map((drops) => dropSentence(`The shared subscription "${drops.filter}"`, drops)),
   ];
   const isPart = some.length > 0 || rivals.length > 0;
@@ -131,7 +143,8 @@ function partSentences({ filter, group, noLocal }: MatchingSubscription, members
   const sentences: string[] = [];
   const members = group === '' ? 0 : membersOf(filter);
   if (members > 1) sentences.push(`"${filter}" is shared by ${members} clients: each message goes to one member of the group "${group}".`);
-  if (noLocal) sentences.push(`"${filter}" has No Local: what the client publishes itself does not come back to it.`);
+  if (isLatest(filter)) sentences.push(`While the client is behind, "${filter}" gives it only the newest message of each topic.`);
+  else if (noLocal) sentences.push(`"${filter}" has No Local: what the client publishes itself does not come back to it.`);
   return sentences;
 }
 
@@ -147,11 +160,19 @@ function dropSentence(subject: string, { count, sentence, lastAtMs, settings }: 
   return `${subject} lost ${counted(count, 'message')}, the last at ${new Date(lastAtMs).toISOString()}: ${sentence}.${cure}`;
 }
 
-function lossSentences({ drops, gap }: ExplainedSession): string[] {
+export function excessSentence({ messages, limit, limitValue, dropsOldest }: Excess): string {
+  const which = `${limit === 'bytes' ? 'about ' : ''}${counted(messages, dropsOldest ? 'older message' : 'newer message')}`;
+  return `Its queue is over the limit of ${counted(limitValue, limit === 'bytes' ? 'byte' : 'message')} (mqtt.queue_${limit}_max): ${which} will not arrive.`;
+}
+
+function refusalSentence({ clientId, why, count, lastAtMs }: RefusedTopic): string {
+  const last = `the last from "${clientId}" at ${timeText(lastAtMs)}`;
+  return `The broker has refused ${counted(count, 'message')} to this topic, ${last}: ${DROP_REASONS[why].sentence}.`;
+}
+
+function lossSentences({ drops, uncounted = 0, excess }: ExplainedSession): string[] {
   const lost = drops.map((facts) => dropSentence('It', facts));
-  if (gap > 0)
-    lost.push(
-      `${counted(gap, 'message')} were deleted from the log before it could receive them, by retention or the limits of its queue.`,
-    );
+  if (uncounted > 0) lost.push(`Retention has deleted ${counted(uncounted, 'message')} from the log before it could receive them.`);
+  if (excess) lost.push(excessSentence(excess));
   return lost;
 }

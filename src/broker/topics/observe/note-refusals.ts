@@ -1,3 +1,4 @@
+import { routingName } from '../../../base/tenant-names.js';
 import type { DropName } from '../../../telemetry/metrics/drops.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
@@ -8,6 +9,7 @@ import type { SubscribeRefusal } from './session-refusals.js';
 export function notePublishRefused(context: ShardContext, { session }: Connection, topic: string, why: DropName, count: number): void {
   if (session === null) return;
   session.openRefusals().publishes.note(topic, why, count, context.nowMs);
+  context.observers.refusedTopics.note(routingName(session.tenant, topic), session.clientId, why, count, context.nowMs);
 }
 
 /** Remembers what a SUBSCRIBE came to. @param refusal null: the filter was granted. */

@@ -8,6 +8,7 @@ import { ConnectionRates } from './connection-rates.js';
 import type { Follows } from './follows.js';
 import type { LiveEvents } from './live-events.js';
 import { RecentEvents } from './recent-events.js';
+import { RefusedTopics } from './refused-topics.js';
 import { type SlowSettings, SlowSubscriptions } from './slow-subscriptions.js';
 import { TurnedAwayClients } from './turned-away.js';
 
@@ -25,6 +26,9 @@ interface ObserverParts {
 export class Observers {
   readonly recentEvents: RecentEvents = new RecentEvents();
   readonly turnedAway: TurnedAwayClients = new TurnedAwayClients();
+  readonly refusedTopics: RefusedTopics = new RefusedTopics();
+  /** The fan-outs that have withheld messages, and have not yet counted them for each session (routes/fan-outs.ts). */
+  readonly withholding: Set<{ settle(): void }> = new Set();
   readonly commitTimes: CommitTimes = new CommitTimes();
   readonly rates: ConnectionRates;
   /** Names the rule that a refused client lacks, because most of Kafka's responses have no room for a message. */
@@ -41,5 +45,10 @@ export class Observers {
     this.rates = new ConnectionRates(transport);
     this.ruleAdvice = new RateLimitedLog(log, clock, { lines: 5, periodMs: 10_000 });
     this.slow = slow === null ? null : new SlowSubscriptions(slow);
+  }
+
+  /** Brings the sessions' counts of withheld messages up to date. */
+  settleWithheld(): void {
+    if (this.withholding.size > 0) for (const fanOut of this.withholding) fanOut.settle();
   }
 }

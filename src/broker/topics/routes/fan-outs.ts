@@ -39,7 +39,10 @@ function fanOutsOf(receivers: readonly Receiver<Session>[]): FanOut[] {
 
 interface Decision {
   readonly fanOuts: readonly FanOut[];
-  readonly denied: number;
+  /** The positions of the receivers that get the messages. */
+  readonly allowed: readonly number[];
+  /** The messages that others did not get, since the last `settle`. */
+  withheld: number;
 }
 
 /** Serves receivers whose access rules allow only a part of what they subscribed to. Those rules have to see each topic. */
@@ -54,6 +57,9 @@ class GuardedFanOut implements FanOut {
   #topicBytes = 0;
   /** The version of the access rules that `#byTopic` follows. */
   #rightsVersion: number;
+  /** The decisions whose `withheld` is not 0, and when the last one rose. */
+  #unsettled: Decision[] = [];
+  #withheldAtMs = 0;
 
   constructor(context: ShardContext, receivers: readonly Receiver<Session>[]) {
     this.#context = context;
@@ -65,12 +71,35 @@ class GuardedFanOut implements FanOut {
     const { run, counts, access } = this.#context;
     if (this.#rightsVersion !== access.rights.version) this.#forgetTopics();
     const topic = run.topic;
-    const { fanOuts, denied } = this.#byTopic.get(topic) ?? this.#decide(topic);
-    counts[DROP.receiverDenied] += denied * run.count;
-    for (const fanOut of fanOuts) fanOut.deliver();
+    const decision = this.#byTopic.get(topic) ?? this.#decide(topic);
+    const denied = this.#receivers.length - decision.allowed.length;
+    if (denied > 0) {
+      counts[DROP.receiverDenied] += denied * run.count;
+      if (decision.withheld === 0 && this.#unsettled.push(decision) === 1) this.#context.observers.withholding.add(this);
+      decision.withheld += run.count;
+      this.#withheldAtMs = this.#context.nowMs;
+    }
+    for (const fanOut of decision.fanOuts) fanOut.deliver();
+  }
+
+  /** Counts the withheld messages for each session. Doing that for each message would cost as much as delivering it to all. */
+  settle(): void {
+    if (this.#unsettled.length === 0) return;
+    const received = new Float64Array(this.#receivers.length);
+    let all = 0;
+    for (const decision of this.#unsettled) {
+      all += decision.withheld;
+      for (const at of decision.allowed) received[at] += decision.withheld;
+      decision.withheld = 0;
+    }
+    this.#unsettled = [];
+    this.#context.observers.withholding.delete(this);
+    for (const [at, { subscriber }] of this.#receivers.entries())
+      if (received[at] < all) subscriber.openDrops().add(DROP.receiverDenied, all - received[at], this.#withheldAtMs);
   }
 
   release(): void {
+    this.settle();
     for (const { fanOuts } of this.#byAllowed.values()) for (const fanOut of fanOuts) fanOut.release();
     this.#byAllowed.clear();
     this.#byTopic.clear();
@@ -94,7 +123,7 @@ class GuardedFanOut implements FanOut {
     const allowed = [...receivers.keys()].filter((at) => !isKeptFrom(context, receivers[at].subscriber, { topic }));
     const key = allowed.join();
     const known = this.#byAllowed.get(key);
-    const decision = known ?? { fanOuts: fanOutsOf(allowed.map((at) => receivers[at])), denied: receivers.length - allowed.length };
+    const decision = known ?? { fanOuts: fanOutsOf(allowed.map((at) => receivers[at])), allowed, withheld: 0 };
     const bytes = topic.length + ENTRY_BYTES * (known === undefined ? 1 + allowed.length : 1);
     this.#byAllowed.set(key, decision);
     this.#byTopic.set(topic, decision);

@@ -21,8 +21,8 @@ export class Subscription<S> {
   readonly subscriber: S;
   /** As it was subscribed, `$share/...` included. */
   readonly filter: string;
-  /** When it was made, in milliseconds since the epoch. */
-  readonly sinceMs: number;
+  /** See `HeldSubscription.sinceMs`. */
+  sinceMs: number;
   #flags = 0;
   #identifier = 0;
   /** Neighbours in the ring of the filter; itself if it is alone. */

@@ -38,6 +38,6 @@ export function restoreSubscriptions(context: ShardContext, { session, subscript
 }
 
 /** A subscription with Retain Handling 2 gets no retained messages. */
-export function asRestored({ filter, options }: SubscribeRequest): SubscribeRequest {
-  return { filter, options: { ...options, retainHandling: 2 } };
+export function asRestored({ filter, options, sinceMs = 0 }: SubscribeRequest): SubscribeRequest {
+  return { filter, options: { ...options, retainHandling: 2 }, sinceMs };
 }

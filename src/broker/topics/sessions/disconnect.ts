@@ -18,6 +18,7 @@ export function detachSession(context: ShardContext, connection: TopicConnection
   const { session, will, deniedWill } = connection;
   if (session === null) return;
   context.observers.rates.settle(connection.id);
+  if (session.isGuarded && session.expirySeconds > 0) context.observers.settleWithheld();
   context.access.authenticator.letGo(connection.id);
   context.commands.listForget(connection.id);
   connection.session = null;

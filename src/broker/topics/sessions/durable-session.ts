@@ -102,6 +102,8 @@ export class DurableSession {
   room: QueueRoom | null = null;
   /** When its client last left, in milliseconds since the epoch; 0 if that is unknown. */
   leftAtMs = 0;
+  /** Like `leftAtMs`, for operators. After a crash that is the time of the restart, and this is about the time of the crash. */
+  lastSeenMs = 0;
   /** The limits of a bridge, which its row must keep while it is offline. Null for other sessions. */
   queueLimits: QueueLimits | null = null;
   /** Rows that the next turn writes. At first both: a session without its progress would begin anew. */
@@ -238,6 +240,7 @@ export class DurableSession {
   /** A session that is live stays so until a push finds it offline, so that a quick return need not ask any log group. */
   onClientLeft(nowMs: number): void {
     this.leftAtMs = nowMs;
+    this.lastSeenMs = nowMs;
     if (!this.isLive) this.goBehind();
     this.clearHeld();
     this.postponedReleases = null;

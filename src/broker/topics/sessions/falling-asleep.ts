@@ -146,6 +146,7 @@ function putToSleep(context: ShardContext, session: Session, durable: DurableSes
     keptFilters: durable.filters.size,
     drops: dropCountOf(session),
     placedRevision: durable.placedRevision,
+    lastSeenMs: durable.lastSeenMs,
   });
   endSession(context, session);
 }

@@ -36,7 +36,7 @@ export function followNew(
     noteFilter(session, filter);
   }
   ask(context, session, durable, filters, 'now', (followed) => {
-    for (const filter of added.keys()) durable.endOpening(filter);
+    for (const filter of added.keys()) beginKeeping(context, session, durable, filter);
     if (added.size > 0) {
       durable.openedCount += 1;
       noteProgress(context, session); // The stored cursors may be older than those that the new filters rely on.
@@ -52,6 +52,15 @@ export function followNew(
     if (kept.length === 0 || followed?.isCommitted === true) done();
     else ask(context, session, durable, kept, 'committed', done);
   });
+}
+
+/** A cursor passes older messages too, so only the time of the subscription shows whether the session has acknowledged one. */
+function beginKeeping(context: ShardContext, session: Session, durable: DurableSession, filter: string): void {
+  durable.endOpening(filter);
+  const subscription = context.broker.subscriptionOf(session, filter);
+  if (subscription === undefined) return;
+  subscription.sinceMs = context.nowMs;
+  session.holding?.amendedFilters?.add(filter);
 }
 
 /**

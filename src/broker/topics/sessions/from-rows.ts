@@ -7,7 +7,7 @@ import type { ShardContext } from '../context.js';
 import { NOT_LOGGED } from '../ports.js';
 import { SentRetained } from '../retained/sent-retained.js';
 import { DurableSession } from './durable-session.js';
-import { isKept, progressRowOf, type SessionRow, sessionRowOf, type WillLogin } from './rows.js';
+import { isKept, lastSeenOf, progressRowOf, type SessionRow, sessionRowOf, type WillLogin } from './rows.js';
 import { restoreCounters } from './stored-counters.js';
 
 /** Stands for the login in a row from before format 22. */
@@ -30,6 +30,7 @@ export function sessionOfRows(
   session.durable = durable;
   // A session that was online when its holder died has lost its client just now.
   if (Number.isFinite(row.endsAtMs)) durable.leftAtMs = row.endsAtMs === 0 ? context.nowMs : row.endsAtMs - row.expirySeconds * 1000;
+  durable.lastSeenMs = lastSeenOf(row);
   durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
   durable.queueLimits = row.queueLimits ?? null;
   session.claimedAtMs = row.claimedAtMs;

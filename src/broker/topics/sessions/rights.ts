@@ -1,4 +1,5 @@
-import type { Identity } from '../../../auth/ports.js';
+import { ANONYMOUS, type Identity } from '../../../auth/ports.js';
+import { rolesField } from '../../../base/client-roles.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../../transport/ports.js';
@@ -76,6 +77,17 @@ function dropForbiddenFromQueue(context: ShardContext, session: Session): void {
 export function rightsOf(context: ShardContext, session: Session): Session['rights'] {
   if (session.rightsVersion !== context.access.rights.version) refresh(context, session);
   return session.rights;
+}
+
+/**
+ * The rights that the client has, or would have if it came back. A session that has slept knows only its user and roles, so neither its
+ * address nor the rules of its token count then.
+ */
+export function expectedRightsOf(context: ShardContext, session: Session): Session['rights'] {
+  if (session.identity !== null) return rightsOf(context, session);
+  const { tenant, clientId, owner, isSuperuser, sourceRoles } = session;
+  const login = { user: owner ?? ANONYMOUS, address: '', source: '', rules: null, expiresAtMs: 0 };
+  return context.access.rights.compile({ tenant, clientId, isSuperuser, ...login, ...rolesField(sourceRoles) });
 }
 
 /** Whether the client may publish the run to its topic. */

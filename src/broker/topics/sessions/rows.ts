@@ -52,6 +52,9 @@ export interface SessionRow {
   readonly expirySeconds: number;
   /** Milliseconds since the epoch; 0: it was on line. Infinity: never. */
   readonly endsAtMs: number;
+  /** When its client was last connected. Since format 22, and only if that does not follow from the expiry: see `lastSeenOf`. */
+  readonly lastSeenMs?: number;
+  /** They have their `sinceMs` since format 22. */
   readonly subscriptions: readonly SubscribeRequest[];
   /** Of the connection, or one that waits for its delay. */
   readonly will: Will | null;
@@ -78,7 +81,7 @@ export interface ProgressRow {
   readonly newestLeadMs?: number;
   /** The entries of `SentRetained`. Since format 15, and only if there are some. */
   readonly sentRetained?: readonly number[];
-  /** Only in the row with which a session falls asleep. */
+  /** Only in the row with which a session falls asleep, and since format 22 in each row of a session that has lost messages. */
   readonly counters?: StoredCounters;
 }
 
@@ -92,6 +95,11 @@ export function isKept({ filter, options }: SubscribeRequest): boolean {
   return options.qos > 0 && !filter.startsWith('$share/');
 }
 
+/** When the client of an offline session was last connected, by its row; 0 if that is unknown. */
+export function lastSeenOf({ lastSeenMs, endsAtMs, expirySeconds }: Pick<SessionRow, 'lastSeenMs' | 'endsAtMs' | 'expirySeconds'>): number {
+  return lastSeenMs ?? (endsAtMs > 0 && Number.isFinite(endsAtMs) ? endsAtMs - expirySeconds * 1000 : 0);
+}
+
 export function encodeSession(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
   return pack(storedRowOf(context, session, durable, context.broker.subscriptionsOf(session)));
 }
@@ -101,9 +109,9 @@ export function encodeAmendment(context: ShardContext, session: Session, durable
   const subscriptions: SubscribeRequest[] = [];
   const removed: string[] = [];
   for (const filter of filters) {
-    const options = context.broker.subscriptionOf(session, filter)?.options;
-    if (options === undefined) removed.push(filter);
-    else subscriptions.push({ filter, options });
+    const held = context.broker.subscriptionOf(session, filter);
+    if (held === undefined) removed.push(filter);
+    else subscriptions.push({ filter, options: held.options, sinceMs: held.sinceMs });
   }
   return pack([storedRowOf(context, session, durable, subscriptions), removed] satisfies Amendment);
 }
@@ -124,6 +132,7 @@ function storedRowOf(
     version: session.version,
     expirySeconds: session.expirySeconds,
     endsAtMs: session.endsAtMs,
+    ...(session.connection !== null || durable.lastSeenMs === lastSeenOf(session) ? {} : { lastSeenMs: durable.lastSeenMs }),
     subscriptions,
     will,
     ...(will === null ? {} : willLoginOf(session)),
@@ -189,7 +198,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     newestLeadMs: durable.newestLeadMs,
     ...(packedFlights === null ? {} : { packedFlights }),
-    ...(fallsAsleep ? { counters: countersOf(session) } : {}),
+    ...(fallsAsleep || session.drops !== null ? { counters: countersOf(session) } : {}),
   };
   return pack(sentRetained.length > 0 ? { ...row, sentRetained } : row);
 }

@@ -18,6 +18,7 @@ import type { Arrival } from './arrival.js';
 import { DurableSession } from './durable-session.js';
 import { flightsByReference } from './large-moves.js';
 import { type InFlight, Outbound } from './outbound.js';
+import { countersOf, restoreCounters, type StoredCounters } from './stored-counters.js';
 
 /** A session on its way to another front. It crosses between nodes, but is never stored. Frames stay binary. */
 interface MovedState {
@@ -41,6 +42,8 @@ interface MovedState {
   readonly durable: DurableState | null;
   /** Shared subscriptions that messages in flight are of, by number. */
   readonly shares: readonly (string | null)[];
+  /** A node of 0.11 leaves them out. */
+  readonly counters?: StoredCounters;
 }
 
 interface DurableState {
@@ -53,6 +56,7 @@ interface DurableState {
   readonly newestLeadMs: number;
   readonly mayHaveReceived?: boolean;
   readonly leftAtMs?: number;
+  readonly lastSeenMs?: number;
   readonly sentRetained?: readonly [entries: readonly number[], skips: readonly number[]] | null;
 }
 
@@ -83,6 +87,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     received: session.received?.toArray() ?? [],
     durable: session.durable === null ? null : encodeDurable(session.durable, referred),
     shares: session.shares?.keys ?? [],
+    counters: countersOf(session),
   };
   return pack(state);
 }
@@ -110,6 +115,7 @@ function encodeDurable(durable: DurableSession, referred: DurableState['restored
     newestLeadMs: durable.newestLeadMs,
     mayHaveReceived: durable.mayHaveReceived,
     leftAtMs: durable.leftAtMs,
+    lastSeenMs: durable.lastSeenMs,
     sentRetained: durable.sentRetained && [durable.sentRetained.entries(true), durable.sentRetained.skips],
   };
 }
@@ -124,6 +130,7 @@ function decodeDurable(state: DurableState): DurableSession {
   durable.coming = state.since;
   durable.hasCommittedWatches = false;
   durable.leftAtMs = state.leftAtMs ?? 0;
+  durable.lastSeenMs = state.lastSeenMs ?? durable.leftAtMs;
   durable.restored = state.restored;
   durable.newestLeadMs = state.newestLeadMs;
   if (state.sentRetained) durable.sentRetained = new SentRetained(...state.sentRetained);
@@ -151,6 +158,7 @@ export function decodeMoved(context: ShardContext, key: string, state: MovedStat
   session.claimedAtMs = state.claimedAtMs;
   session.expirySeconds = state.expirySeconds;
   if (state.durable !== null) session.durable = decodeDurable(state.durable);
+  if (state.counters !== undefined) restoreCounters(session, state.counters);
   if (state.shares.length > 0) session.openShares(context.shared.doneLines).restore(state.shares);
   if (state.inFlight.length > 0 || state.nextPacketId !== 1) {
     const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));

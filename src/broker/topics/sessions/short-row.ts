@@ -5,11 +5,12 @@ import type { SessionRow } from './rows.js';
 /*
   The usual row of a session as a msgpack array, which is a quarter as long as the map (format 19):
 
-    [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, [filter, options, filter, options, ...], isOwnerStored, tenantNumber]
+    [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, [filter, options, filter, options, ...],
+     isOwnerStored, tenantNumber, [sinceMs of each subscription], lastSeenMs or null]
 
     options = qos | noLocal << 2 | retainAsPublished << 3 | retainHandling << 4 | isExclusive << 6, plus 128 times the identifier
 
-  The last two fields came with format 22.
+  The last four fields came with format 22.
 */
 
 export type ShortRow = readonly [
@@ -23,6 +24,8 @@ export type ShortRow = readonly [
   subscriptions: readonly (string | number)[],
   isOwnerStored?: boolean,
   tenantNumber?: number,
+  sinceMs?: readonly number[],
+  lastSeenMs?: number | null,
 ];
 
 const IDENTIFIER_UNIT = 128;
@@ -43,16 +46,25 @@ export function shortRowOf(row: SessionRow): ShortRow | null {
     subscriptions,
     row.isOwnerStored === true,
     row.tenantNumber ?? NO_NUMBER,
+    row.subscriptions.map(({ options, sinceMs = 0 }) => (options.qos === 0 ? 0 : sinceMs)),
+    row.lastSeenMs ?? null,
   ];
 }
 
 export function fromShortRow(short: ShortRow): SessionRow {
   const [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat, isOwnerStored = false, tenantNumber = NO_NUMBER] =
     short;
+  const { 10: sinceMs = [], 11: lastSeenMs = null } = short;
   const subscriptions: SubscribeRequest[] = [];
-  for (let at = 0; at < flat.length; at += 2) subscriptions.push({ filter: String(flat[at]), options: optionsOf(Number(flat[at + 1])) });
+  for (let at = 0; at < flat.length; at += 2)
+    subscriptions.push({ filter: String(flat[at]), options: optionsOf(Number(flat[at + 1])), sinceMs: sinceMs.at(at / 2) ?? 0 });
   const row = { uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, subscriptions, will: null, willAtMs: 0 };
-  return { ...row, ...(isOwnerStored ? { isOwnerStored } : {}), ...(tenantNumber === NO_NUMBER ? {} : { tenantNumber }) };
+  return {
+    ...row,
+    ...(isOwnerStored ? { isOwnerStored } : {}),
+    ...(tenantNumber === NO_NUMBER ? {} : { tenantNumber }),
+    ...(lastSeenMs === null ? {} : { lastSeenMs }),
+  };
 }
 
 function numberOf({ qos, noLocal, retainAsPublished, retainHandling, identifier, isExclusive }: SubscriptionOptions): number {

@@ -3,7 +3,7 @@ import type { Session } from '../clients/session.js';
 import { dropsOf } from '../observe/session-drops.js';
 import type { StoredRefusals, SubscribeRefusal } from '../observe/session-refusals.js';
 
-/** The counters that operators see for a session. The progress row stores them while the session sleeps (format 19). */
+/** The counters that operators see for a session. They move with it, and its progress row may store them (format 19). */
 export type StoredCounters = readonly [
   acknowledged: number,
   gap: number,

@@ -86,6 +86,7 @@ function restoreDurable(context: ShardContext, { key, progress, placedRevision }
   restartRetained(context, session, subscriptions.filter(({ filter }) => unfinished.has(filter)).map(asRestored));
   if (row.endsAtMs === 0) {
     // It was online when its holder died, so its connection has ended now.
+    if (session.durable !== null) session.durable.lastSeenMs = Math.max(row.claimedAtMs, context.homes.lastRunningMs(key));
     if (will !== null) takeUp(context, 'will', key, () => scheduleWill(context, session, will));
     scheduleExpiry(context, session);
   } else {

@@ -1,7 +1,9 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { PUBLISH } from '../../../admin/questions/mqtt-messages.js';
+import { PUBLISH, PUBLISH_BATCH } from '../../../admin/questions/mqtt-messages.js';
+import { columns } from '../columns.js';
 import { tellDone } from '../pages.js';
 import { payloadIn } from '../password-file.js';
+import { questionVerb } from '../question-verb.js';
 import { qosNumber, type TenantFlag, tenant, type Verb, verb, wholeSeconds } from '../verb.js';
 
 interface PublishFlags extends TenantFlag {
@@ -10,6 +12,9 @@ interface PublishFlags extends TenantFlag {
   readonly file?: string;
   readonly expiry: number;
   readonly contentType: string;
+  readonly responseTopic?: string;
+  readonly correlationData?: string;
+  readonly utf8?: boolean;
   readonly property: readonly (readonly [string, string])[];
 }
 
@@ -24,6 +29,9 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
     new Option('--file <file>', 'file with the message; - reads standard input'),
     new Option('--expiry <seconds>', 'message expiry interval (60, 10m); 0: no expiry').argParser(wholeSeconds).default(0),
     new Option('--content-type <text>', 'content type, such as text/plain').default(''),
+    new Option('--response-topic <topic>', 'topic for the response'),
+    new Option('--correlation-data <text>', 'text that the receiver returns with its response'),
+    new Option('--utf8', 'set the Payload Format Indicator'),
     new Option('--property <name=value>', 'user property; may be repeated').argParser(property).default([]),
   ],
   examples: [
@@ -42,8 +50,31 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
       retain: flags.retain === true,
       expirySeconds: flags.expiry,
       contentType: flags.contentType,
+      responseTopic: flags.responseTopic,
+      correlationData: flags.correlationData,
+      isUtf8: flags.utf8,
       userProperties: flags.property,
     }),
+});
+
+export const PUBLISH_BATCH_VERB: Verb = questionVerb('mqtt publish-batch', PUBLISH_BATCH, {
+  examples: [
+    `mqtt publish-batch '[{"topic":"devices/1/commands","payload":"reboot"},{"topic":"devices/2/commands","payload":"reboot"}]'`,
+    'mqtt publish-batch --messages-file commands.json',
+    'mqtt publish-batch --messages-file commands.json --tenant acme -o json',
+  ],
+  text: ({ results }) =>
+    columns(
+      ['TOPIC', 'STREAM', '>PARTITION', '>OFFSET', 'RESULT'],
+      results.map(({ topic, place, hasSubscribers, error }) => [
+        topic,
+        place?.stream ?? '-',
+        String(place?.partition ?? '-'),
+        String(place?.offset ?? '-'),
+        error?.message ?? (hasSubscribers ? 'published' : 'published; no client is subscribed'),
+      ]),
+    ),
+  hasFailed: ({ failed }) => failed > 0,
 });
 
 function property(text: string, previous: readonly (readonly [string, string])[]): readonly (readonly [string, string])[] {

@@ -12,6 +12,7 @@ import { FOLLOW_QUERIES } from '../../../broker/operator/follow.js';
 import { SESSION_QUERIES } from '../../../broker/operator/inspection.js';
 import { GROUP_LIST_QUERIES } from '../../../broker/operator/list-consumer-groups.js';
 import { LOGIN_QUERIES } from '../../../broker/operator/log-in.js';
+import { LOCATE_QUERIES, RECEIVER_QUERIES } from '../../../broker/operator/message-receivers.js';
 import { PUBLISH_QUERIES } from '../../../broker/operator/publish.js';
 import { RETAINED_QUERIES } from '../../../broker/operator/retained.js';
 import { RULE_IMPACT_QUERIES } from '../../../broker/operator/rule-impact.js';
@@ -79,6 +80,7 @@ export const SHARD_QUERIES = {
     ...LOGIN_QUERIES,
     ...PRODUCE_QUERIES,
     ...PUBLISH_QUERIES,
+    ...RECEIVER_QUERIES,
     ...RETAINED_QUERIES,
     ...RULED_CLIENT_QUERIES,
     ...RULE_IMPACT_QUERIES,
@@ -108,6 +110,7 @@ export const SHARD_QUERIES = {
     { name: 'lane-copies', on: 'fronts', run: ({ directory }: AskedShard) => directory?.localCopies?.survey() ?? [] } as const,
     ...BACKUP_QUERIES,
     ...JOURNAL_QUERIES,
+    ...LOCATE_QUERIES,
     ...RECORD_QUERIES,
     ...RECORD_TIME_QUERIES,
     ...SESSION_QUERIES,

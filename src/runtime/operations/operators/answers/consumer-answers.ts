@@ -14,7 +14,7 @@ const STREAMS_MAX = 10;
 export interface GatheredConsumers {
   readonly consumers: readonly ConsumerFacts[];
   /** The sums of the consumers that each shard has left out, because they are on other pages. */
-  readonly rest: readonly Pick<ShardConsumers, 'others' | 'othersByStream'>[];
+  readonly rest: readonly Pick<ShardConsumers, 'others' | 'othersByStream' | 'sessionsAgeMs'>[];
   readonly isPartial: boolean;
   readonly silent: readonly number[];
 }
@@ -60,6 +60,7 @@ export async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Prom
     items.flatMap(({ lag }) => [...lag.unread, ...lag.blocked]),
   );
   const others = rest.map((part) => part.others);
+  const ages = rest.map(({ sessionsAgeMs = 0 }) => sessionsAgeMs);
   const hasLowerBounds =
     others.some(({ lowerBounds }) => lowerBounds > 0) || lags.some(({ facts, lag }) => facts.isLowerBound || lag.isLowerBound);
   return {
@@ -67,7 +68,8 @@ export async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Prom
     next,
     total: others.reduce((sum, { count }) => sum + count, ranked.length),
     totalLag: others.reduce((sum, { lag }) => sum + lag, 0) + lags.reduce((sum, { facts, lag }) => sum + facts.backlog + lag.records, 0),
-    isTotalLowerBound: hasLowerBounds || isPartial || silent.length > 0,
+    isTotalLowerBound: hasLowerBounds || isPartial || silent.length > 0 || ages.includes(null),
+    sessionsAgeMs: ages.includes(null) ? null : Math.max(0, ...ages.map((ageMs) => ageMs ?? 0)),
     isPartial,
     silent: [...new Set([...silent, ...spans.silent])],
   };

@@ -5,6 +5,7 @@ import type { BanFacts } from '../../../../broker/topics/observe/absence-finding
 import type { Explanation } from '../../../../broker/topics/observe/explain.js';
 import { findingsOf } from '../../../../broker/topics/observe/findings.js';
 import { publisherFindings } from '../../../../broker/topics/observe/publisher-findings.js';
+import type { RefusedTopic } from '../../../../broker/topics/observe/refused-topics.js';
 import type { TurnedAway } from '../../../../broker/topics/observe/turned-away.js';
 import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
 import { heldTopics } from '../../../../broker/topics/streams/held-topics.js';
@@ -15,6 +16,7 @@ import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { findClients } from './client-parts.js';
 import { explainAmqpClient } from './explain-amqp.js';
 import { explainStreamClient } from './explain-stream.js';
+import { MESSAGE_EXPLAIN_ANSWER } from './message-explain-answer.js';
 import { findSharedDrops } from './shared-drops.js';
 
 /** @param protocol empty for any; a client with a session is then preferred. */
@@ -48,7 +50,18 @@ async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Prom
   };
   const shared = await findSharedDrops(node, ask.tenant, session?.matching.map(({ filter }) => filter) ?? []);
   return {
-    ...findingsOf({ ...ask, ...absence, session, log: stored, isRetained, membersOf, sharedDrops: shared.drops, rewritten, now }),
+    ...findingsOf({
+      ...ask,
+      ...absence,
+      session,
+      log: stored,
+      isRetained,
+      membersOf,
+      sharedDrops: shared.drops,
+      refused: refusedOf(explanations),
+      rewritten,
+      now,
+    }),
     publishing: publisher === null ? null : publisherFindings(rewritten || ask.topic, publisher),
     shard: session === null ? null : shard,
     session: session === null ? null : { ...session },
@@ -91,6 +104,12 @@ function banOf({ catalogue }: AskedNode, tenant: string, explanations: readonly 
   return { kind, value, reason, untilMs, by: catalogue.get('ban', { tenant, kind, value })?.by ?? '' };
 }
 
+/** The publishers of a topic may be on several shards. */
+function refusedOf(explanations: readonly Explanation[]): RefusedTopic | null {
+  const all = explanations.flatMap(({ refused }) => refused ?? []).sort((left, right) => right.lastAtMs - left.lastAtMs);
+  return all.length === 0 ? null : { ...all[0], count: all.reduce((sum, { count }) => sum + count, 0) };
+}
+
 /** The latest; its connections may have come to several shards. */
 function turnedAwayOf(explanations: readonly Explanation[]): TurnedAway | null {
   const all = explanations.flatMap(({ turnedAway }) => (turnedAway === null ? [] : [turnedAway]));
@@ -107,5 +126,6 @@ function turnedAwayOf(explanations: readonly Explanation[]): TurnedAway | null {
 export const EXPLAIN_ANSWERS: readonly Answerer[] = [
   answerer(CLIENT_EXPLAIN, (node, { protocol, ...ask }) => explain(node, ask, protocol)),
   answerer(EXPLAIN, (node, ask) => explain(node, ask, '')),
+  MESSAGE_EXPLAIN_ANSWER,
   SINK_EXPLAIN_ANSWER,
 ];

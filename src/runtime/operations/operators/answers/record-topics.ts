@@ -1,20 +1,19 @@
-import { BrokerError } from '../../../../base/errors.js';
 import { plainName, routingName } from '../../../../base/tenant-names.js';
 import { HEADER } from '../../../../broker/topics/messages/header-names.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../../broker/topics/streams/definition.js';
 import { StreamResolver } from '../../../../broker/topics/streams/stream-resolver.js';
 import { topicOfDottedName } from '../../../../broker/topics/streams/topic-name.js';
-import { hasFeature } from '../../../../metadata/feature-level.js';
 import type { PageRecord } from '../../../serving/shard/questions.js';
 import type { AskedNode } from './answerer.js';
+import { requireFeature } from './require-feature.js';
 
 /** Where partitions are does not matter here. */
 const ANYWHERE = { groupOf: () => 0 };
 
 /** A node of the previous release would ignore the filter, and answer with all records. @throws BrokerError RMQ-1036. */
-export function checkedFilter({ catalogue }: AskedNode, filter: string): string {
-  if (filter === '' || hasFeature(catalogue, 'record-filters')) return filter;
-  throw new BrokerError('RMQ-1036', '(filter: available once all nodes run 0.12)');
+export function checkedFilter(node: AskedNode, filter: string): string {
+  if (filter !== '') requireFeature(node, 'record-filters', 'filter');
+  return filter;
 }
 
 /** Topics of records, as broker/topics/publish/hand-out.ts has them. */

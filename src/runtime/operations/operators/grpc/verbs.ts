@@ -130,11 +130,17 @@ export const VERBS: Readonly<Record<Exclude<MqttMethod, 'ask'>, MqttVerb>> = {
   addSubscription: verb(others.addSubscription, SUBSCRIPTION_ADD, done),
   removeSubscription: verb(others.removeSubscription, SUBSCRIPTION_REMOVE, done),
   listSharedGroups: verb(others.listSharedGroups, SHARED_GROUPS, (page) => ({ groups: page.items, ...tailOf(page) })),
-  publish: verb(others.publish, PUBLISH, done, ({ payload, userProperties, ...request }) => ({
-    ...given(request),
-    payload: { base64: payload.toString('base64') },
-    userProperties: userProperties.map(({ name, value }) => [name, value]),
-  })),
+  publish: verb(
+    others.publish,
+    PUBLISH,
+    ({ text, place, hasSubscribers }) => ({ text, place: place ?? undefined, hasSubscribers }),
+    ({ payload, userProperties, correlationData, ...request }) => ({
+      ...given(request),
+      ...(correlationData === undefined ? {} : { correlationData: { base64: correlationData.toString('base64') } }),
+      payload: { base64: payload.toString('base64') },
+      userProperties: userProperties.map(({ name, value }) => [name, value]),
+    }),
+  ),
   listTopics: verb(others.listTopics, TOPIC_LIST, (page) => ({ topics: page.items, ...tailOf(page) })),
   listRetained: verb(others.listRetained, RETAINED_LIST, (page) => ({ messages: page.items.map(filled), ...tailOf(page) })),
   getRetained: verb(others.getRetained, RETAINED_SHOW, ({ message: { payload, ...row } }) => ({

@@ -229,8 +229,12 @@ export interface ListSessionsRequest {
   readonly pageToken: string;
   /** Empty: all. */
   readonly tenant: string;
-  /** queued, drops or behindMs, the largest first. Not given: by name. */
-  readonly sort?: string | undefined;
+  /** queued, drops or behindMs, the largest first; lastSeen, the longest offline first. Not given: by name. */
+  readonly sort?:
+    | string
+    | undefined;
+  /** connected or offline. Not given: all. */
+  readonly state?: string | undefined;
 }
 
 export interface ListSessionsResponse {
@@ -412,10 +416,25 @@ export interface PublishRequest {
   readonly expirySeconds: number;
   readonly contentType: string;
   readonly userProperties: readonly UserProperty[];
+  readonly responseTopic?: string | undefined;
+  readonly correlationData?:
+    | Buffer
+    | undefined;
+  /** Sets the Payload Format Indicator. */
+  readonly isUtf8?: boolean | undefined;
+}
+
+export interface MessagePlace {
+  readonly stream: string;
+  readonly partition: number;
+  readonly offset: number;
 }
 
 export interface PublishResponse {
   readonly text: string;
+  /** Not given: no stream has stored the message. */
+  readonly place: MessagePlace | undefined;
+  readonly hasSubscribers: boolean;
 }
 
 export interface RetainedRow {
@@ -1872,7 +1891,7 @@ export const SessionRow: MessageFns<SessionRow> = {
 };
 
 function createBaseListSessionsRequest(): ListSessionsRequest {
-  return { match: "", pageSize: 0, pageToken: "", tenant: "", sort: undefined };
+  return { match: "", pageSize: 0, pageToken: "", tenant: "", sort: undefined, state: undefined };
 }
 
 export const ListSessionsRequest: MessageFns<ListSessionsRequest> = {
@@ -1891,6 +1910,9 @@ export const ListSessionsRequest: MessageFns<ListSessionsRequest> = {
     }
     if (message.sort !== undefined) {
       writer.uint32(42).string(message.sort);
+    }
+    if (message.state !== undefined) {
+      writer.uint32(50).string(message.state);
     }
     return writer;
   },
@@ -1946,6 +1968,14 @@ export const ListSessionsRequest: MessageFns<ListSessionsRequest> = {
             }
 
             message.sort = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
             continue;
           }
         }
@@ -3761,6 +3791,9 @@ function createBasePublishRequest(): PublishRequest {
     expirySeconds: 0,
     contentType: "",
     userProperties: [],
+    responseTopic: undefined,
+    correlationData: undefined,
+    isUtf8: undefined,
   };
 }
 
@@ -3789,6 +3822,15 @@ export const PublishRequest: MessageFns<PublishRequest> = {
     }
     for (const v of message.userProperties) {
       UserProperty.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.responseTopic !== undefined) {
+      writer.uint32(74).string(message.responseTopic);
+    }
+    if (message.correlationData !== undefined) {
+      writer.uint32(82).bytes(message.correlationData);
+    }
+    if (message.isUtf8 !== undefined) {
+      writer.uint32(88).bool(message.isUtf8);
     }
     return writer;
   },
@@ -3870,6 +3912,98 @@ export const PublishRequest: MessageFns<PublishRequest> = {
             message.userProperties.push(UserProperty.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.responseTopic = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.correlationData = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.isUtf8 = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMessagePlace(): MessagePlace {
+  return { stream: "", partition: 0, offset: 0 };
+}
+
+export const MessagePlace: MessageFns<MessagePlace> = {
+  encode(message: MessagePlace, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stream !== "") {
+      writer.uint32(10).string(message.stream);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).uint32(message.partition);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(24).uint64(message.offset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MessagePlace {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMessagePlace() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.stream = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3884,13 +4018,19 @@ export const PublishRequest: MessageFns<PublishRequest> = {
 };
 
 function createBasePublishResponse(): PublishResponse {
-  return { text: "" };
+  return { text: "", place: undefined, hasSubscribers: false };
 }
 
 export const PublishResponse: MessageFns<PublishResponse> = {
   encode(message: PublishResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.text !== "") {
       writer.uint32(10).string(message.text);
+    }
+    if (message.place !== undefined) {
+      MessagePlace.encode(message.place, writer.uint32(18).fork()).join();
+    }
+    if (message.hasSubscribers !== false) {
+      writer.uint32(24).bool(message.hasSubscribers);
     }
     return writer;
   },
@@ -3914,6 +4054,22 @@ export const PublishResponse: MessageFns<PublishResponse> = {
             }
 
             message.text = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.place = MessagePlace.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasSubscribers = reader.bool();
             continue;
           }
         }
