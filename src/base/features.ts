@@ -72,6 +72,8 @@ const LEVELS = {
   'last-seen': 13,
   /** Operators can publish several messages at once, learn their places, and ask which sessions have acknowledged one. */
   'message-places': 13,
+  /** Shards tell operators the last payloads that did not match a schema. */
+  'schema-faults': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

@@ -104,7 +104,7 @@ function resetOf(fields: FormData): Reset {
 function Preview({ of }: { readonly of: FieldsOf<'group-reset'> }): JSX.Element {
   const { value, problem, isAsking } = useAnswer('group-reset-test', { ...of, whileActive: true, limit: LIMIT });
   if (problem !== null) return <ProblemNotice problem={problem} />;
-  const moves = value?.items.map(({ before, offset }) => offset - (before ?? offset)) ?? [];
+  const moves = value?.items.map(({ before, start, offset }) => offset - (before ?? start)) ?? [];
   const sumOf = (sign: 1 | -1): string => count(moves.reduce((sum, move) => sum + Math.max(0, sign * move), 0));
   return (
     <div class="preview" aria-busy={isAsking}>

@@ -112,7 +112,9 @@ const resetAsk = {
   ...pageAsk,
   group,
   tenant: tenantAsk,
-  topic: text.describe('Topics to reset; * and ? are wildcards. By default, all for which the group has offsets'),
+  topic: text.describe(
+    'Topics to reset; * and ? are wildcards. By default, all for which the group has offsets, each with all its partitions',
+  ),
   partition: z.int().min(0).nullable().default(null).describe('Only this partition'),
   to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']).describe('Where to move the offsets; offset, time and shift need `value`'),
   value: z.int().default(0).describe('An offset, a time in milliseconds since the epoch, or the number of records to shift by'),
@@ -121,6 +123,7 @@ const groupResetRow = openObject({
   topic: z.string(),
   partition: z.int(),
   before: z.int().nullable().describe('Committed offset before the reset; null if there was none'),
+  start: z.int().describe('First offset of the partition'),
   offset: z.int(),
   lag: z.int().describe('The lag at the new offset'),
 });

@@ -3,8 +3,7 @@ import { type AccessAction, isTopicAction, type TopicAction } from '../../base/a
 import { sessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../topics/context.js';
 import { topicToAsk } from '../topics/delayed/delayed-topic.js';
-import { withoutLatest } from '../topics/latest/latest-filter.js';
-import { filterToMatch, fullFilter } from '../topics/names/topic-syntax.js';
+import { filterToMatch, fullFilter, withoutLatest } from '../topics/names/topic-syntax.js';
 import { targetFor } from '../topics/rewrite/rewrite-rule.js';
 import type { HeldTopics } from '../topics/streams/held-topics.js';
 import { decideOnName } from './named-access.js';

@@ -40,7 +40,7 @@ export interface GroupPartitionsAsk extends GroupAsk {
   readonly topic: string;
   /** Null: all. */
   readonly partition: number | null;
-  /** Of a topic that is named, also those that the group has nothing of. */
+  /** Also the partitions in which the group has no offset, and a named topic in which it has none at all. */
   readonly areAllWanted: boolean;
   readonly afterTopic: string;
   /** Of that topic. */
@@ -107,7 +107,7 @@ function wantedTopics(
 function factsOf(
   { offsets, topics }: ConsumerGroups,
   key: string,
-  { tenant, areAllWanted, topic: wanted }: GroupPartitionsAsk,
+  { tenant, areAllWanted }: GroupPartitionsAsk,
   topic: GroupTopic,
   partition: number,
   holders: readonly GroupMember[],
@@ -115,7 +115,7 @@ function factsOf(
   const holder = holders.at(-1);
   const stored = offsets.find(key, topic.topicId, partition);
   const offset = stored?.offset ?? null;
-  const isWanted = offset !== null || holder !== undefined || (areAllWanted && wanted === topic.name);
+  const isWanted = offset !== null || holder !== undefined || areAllWanted;
   const log = isWanted ? topics.logOf(tenant, topic, partition) : null;
   if (log === null) return null;
   const member = holder === undefined ? null : { memberId: holder.memberId, clientId: holder.clientId, address: holder.address };

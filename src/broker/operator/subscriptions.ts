@@ -4,8 +4,7 @@ import { isRoutingName, plainFilter, routingFilter, sessionKey, splitSessionKey 
 import type { SubscribeRequest, SubscriptionOptions } from '../core/model.js';
 import type { Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
-import { isLatest, withoutLatest } from '../topics/latest/latest-filter.js';
-import { checkFilter, parseShared } from '../topics/names/topic-syntax.js';
+import { checkFilter, isLatest, parseShared, withoutLatest } from '../topics/names/topic-syntax.js';
 import { withSession } from '../topics/sessions/find-session.js';
 import { subscribeSession, unsubscribeSession } from '../topics/sessions/subscribe.js';
 import { FirstKeys } from './first-keys.js';

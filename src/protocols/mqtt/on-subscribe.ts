@@ -1,12 +1,11 @@
 import { isRoutingName, routingFilter } from '../../base/tenant-names.js';
 import type { SubscribeRequest, SubscribeResult } from '../../broker/core/model.js';
 import { subscriptionsLeft } from '../../broker/topics/gate/connections.js';
-import { isLatest, withoutLatest } from '../../broker/topics/latest/latest-filter.js';
-import { checkFilter, filterToMatch } from '../../broker/topics/names/topic-syntax.js';
+import { checkFilter, filterToMatch, hasSpecialPrefix, isLatest, withoutLatest } from '../../broker/topics/names/topic-syntax.js';
 import { noteSubscribeAnswer } from '../../broker/topics/observe/note-refusals.js';
 import type { SubscribeRefusal } from '../../broker/topics/observe/session-refusals.js';
 import { endReplay, startReplay } from '../../broker/topics/replay/replay.js';
-import { hasSpecialPrefix, isReplay, parseReplay } from '../../broker/topics/replay/replay-filter.js';
+import { isReplay, parseReplay } from '../../broker/topics/replay/replay-filter.js';
 import { replayRetained } from '../../broker/topics/retained/retained-replay.js';
 import { rewriteSubscriptions, rewriteUnsubscribed } from '../../broker/topics/rewrite/rewrite-names.js';
 import { isExclusive, withoutExclusive } from '../../broker/topics/sessions/exclusive.js';

@@ -71,6 +71,8 @@ export class ShardIntake implements Intake {
       return null;
     }
     const reason = fault.slice(0, REASON_LENGTH_MAX) || 'the payload is invalid';
+    const id = this.#parts.resolver.find(tenant, stream)?.id;
+    if (id !== undefined) this.#context.observers.invalidPayloads.note(id, value, reason, nowMs);
     if (Math.abs(nowMs - this.#loggedAtMs) >= LOG_PAUSE_MS) {
       this.#loggedAtMs = nowMs;
       log.warn('schema.invalid', 'a message does not match the schema of its stream', { tenant, stream, subject: binding.subject, reason });

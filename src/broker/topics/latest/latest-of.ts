@@ -1,7 +1,7 @@
 import { plainFilter } from '../../../base/tenant-names.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
-import { LATEST_PREFIX } from './latest-filter.js';
+import { LATEST_PREFIX } from '../names/topic-syntax.js';
 import type { Latest } from './ports.js';
 
 /** Lists the `$latest/` subscriptions of a session for operators, with the filters as its client has written them. */

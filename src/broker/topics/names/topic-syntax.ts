@@ -111,3 +111,19 @@ export function isReservedTopic(topic: string): boolean {
   if (topic !== '$SYS' && !topic.startsWith('$SYS/')) return false;
   return !/^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic);
 }
+
+export const LATEST_PREFIX = '$latest/';
+
+export function isLatest(filter: string): boolean {
+  return filter.startsWith(LATEST_PREFIX);
+}
+
+/** Returns the filter after `$latest/`. Any other filter is returned unchanged. */
+export function withoutLatest(filter: string): string {
+  return isLatest(filter) ? filter.slice(LATEST_PREFIX.length) : filter;
+}
+
+/** Such a filter cannot follow `$replay/` or `$latest/`. */
+export function hasSpecialPrefix(filter: string): boolean {
+  return /^\$(?:replay|latest|share|queue|exclusive|delayed)(?:\/|$)/.test(filter);
+}

@@ -1,7 +1,7 @@
 import { DROP_REASONS } from '../../../telemetry/metrics/drops.js';
 import { KEEP_ALIVE_GRACE } from '../clients/keep-alive.js';
 import type { Excess } from '../cursors/forecast.js';
-import { isLatest } from '../latest/latest-filter.js';
+import { isLatest } from '../names/topic-syntax.js';
 import { type AbsenceAsk, absenceSentences, rivalSentences } from './absence-findings.js';
 import type { ExplainedSession, MatchingSubscription, RefusedFilter } from './explain.js';
 import type { RefusedTopic } from './refused-topics.js';

@@ -6,6 +6,7 @@ import type { StoredRun } from '../messages/stored-run.js';
 import { CommitTimes } from '../publish/commit-times.js';
 import { ConnectionRates } from './connection-rates.js';
 import type { Follows } from './follows.js';
+import { InvalidPayloads } from './invalid-payloads.js';
 import type { LiveEvents } from './live-events.js';
 import { RecentEvents } from './recent-events.js';
 import { RefusedTopics } from './refused-topics.js';
@@ -29,6 +30,7 @@ export class Observers {
   readonly refusedTopics: RefusedTopics = new RefusedTopics();
   /** The fan-outs that have withheld messages, and have not yet counted them for each session (routes/fan-outs.ts). */
   readonly withholding: Set<{ settle(): void }> = new Set();
+  readonly invalidPayloads: InvalidPayloads = new InvalidPayloads();
   readonly commitTimes: CommitTimes = new CommitTimes();
   readonly rates: ConnectionRates;
   /** Names the rule that a refused client lacks, because most of Kafka's responses have no room for a message. */

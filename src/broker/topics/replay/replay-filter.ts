@@ -1,4 +1,5 @@
 import { parseInstant } from '../../../base/instant.js';
+import { hasSpecialPrefix } from '../names/topic-syntax.js';
 
 /*
   A subscription that begins in the past:
@@ -26,11 +27,6 @@ export interface ReplayFilter {
 
 export function isReplay(filter: string): boolean {
   return filter.startsWith(REPLAY_PREFIX);
-}
-
-/** Such a filter cannot follow `$replay/` or `$latest/`. */
-export function hasSpecialPrefix(filter: string): boolean {
-  return /^\$(?:replay|latest|share|queue|exclusive|delayed)(?:\/|$)/.test(filter);
 }
 
 /** @returns null if a filter with the prefix does not say from when, or for what. */

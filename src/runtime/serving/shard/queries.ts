@@ -26,6 +26,7 @@ import { TOPIC_TREE_QUERIES } from '../../../broker/operator/topic-tree.js';
 import { TOPIC_QUERIES } from '../../../broker/operator/topics.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
 import { EXPLAIN_QUERIES } from '../../../broker/topics/observe/explain.js';
+import { INVALID_PAYLOAD_QUERIES } from '../../../broker/topics/observe/invalid-payloads.js';
 import { CHANGE_QUERIES } from '../../../protocols/amqp/operator/changes.js';
 import { CONNECTION_QUERIES } from '../../../protocols/amqp/operator/connection-rows.js';
 import { MESSAGE_QUERIES } from '../../../protocols/amqp/operator/messages.js';
@@ -77,6 +78,7 @@ export const SHARD_QUERIES = {
     ...GROUP_CHANGE_QUERIES,
     ...GROUP_DETAIL_QUERIES,
     ...GROUP_LIST_QUERIES,
+    ...INVALID_PAYLOAD_QUERIES,
     ...LOGIN_QUERIES,
     ...PRODUCE_QUERIES,
     ...PUBLISH_QUERIES,

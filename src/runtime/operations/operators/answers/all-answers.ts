@@ -40,6 +40,7 @@ import { RETAINED_ANSWERS } from './retained-answers.js';
 import { ROLE_ANSWERS } from './role-answers.js';
 import { RULE_TEST_ANSWERS } from './rule-test-answers.js';
 import { SCHEMA_ANSWERS } from './schema-answers.js';
+import { SCHEMA_FAULT_ANSWER } from './schema-fault-answer.js';
 import { SESSION_ANSWERS } from './session-answers.js';
 import { SHARED_ANSWERS } from './shared-answers.js';
 import { SLOW_ANSWERS } from './slow-answer.js';
@@ -99,6 +100,7 @@ const ANSWERS: readonly Answerer[] = [
   ...PARTITION_ANSWERS,
   ...RECORD_ANSWERS,
   ...SCHEMA_ANSWERS,
+  SCHEMA_FAULT_ANSWER,
   ...stateAnswers(answerQuestion),
   REMOTE_STATUS_ANSWER,
   ...REMOTE_WORK_ANSWERS,

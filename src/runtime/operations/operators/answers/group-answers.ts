@@ -148,7 +148,7 @@ async function listPartitions(node: AskedNode, ask: GroupAsk & PageAsk & { reado
 }
 
 async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk, allowsMembers = false): Promise<Page<GroupResetRow>> {
-  const { members, partitions, next } = await readPartitions(node, { ...ask, areAllWanted: ask.topic !== '' });
+  const { members, partitions, next } = await readPartitions(node, { ...ask, areAllWanted: true });
   if (members > 0 && !allowsMembers) throw hasMembers(ask.group);
   const spans = await PartitionSpans.ask(node, partitions, to === 'time' ? value : null);
   if (spans.silent.size > 0) throw notAnswered(node, ask.group, [...spans.silent]);
@@ -159,7 +159,7 @@ async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk, 
     if (to === 'shift' && before === null) return []; // From nowhere it goes nowhere.
     const wanted = { earliest: start, latest: end, offset: value, time: at, shift: (before ?? 0) + value }[to];
     const offset = Math.min(end, Math.max(start, wanted));
-    return [{ topic, partition, before, offset, lag: end - offset }];
+    return [{ topic, partition, before, start, offset, lag: end - offset }];
   });
   return { items, next, silent: [] };
 }
