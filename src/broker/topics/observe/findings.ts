@@ -172,7 +172,7 @@ function refusalSentence({ clientId, why, count, lastAtMs }: RefusedTopic): stri
 
 function lossSentences({ drops, uncounted = 0, excess }: ExplainedSession): string[] {
   const lost = drops.map((facts) => dropSentence('It', facts));
-  if (uncounted > 0) lost.push(`Retention has deleted ${counted(uncounted, 'message')} from the log before it could receive them.`);
+  if (uncounted > 0) lost.push(`${counted(uncounted, 'message')} were deleted from the log by retention before it could receive them.`);
   if (excess) lost.push(excessSentence(excess));
   return lost;
 }

@@ -50,7 +50,8 @@ function refresh(context: ShardContext, session: Session): void {
 }
 
 function isPartlyForbidden(context: ShardContext, session: Session): boolean {
-  return [...context.broker.subscriptionsOf(session), ...context.latest.subscriptionsOf(session)].some(
+  const latest = session.hasLatest ? context.latest.subscriptionsOf(session) : [];
+  return [...context.broker.subscriptionsOf(session), ...latest].some(
     ({ filter, options }) => session.rights.maySubscribe(filterToMatch(plainFilter(filter)), options.qos) !== 'yes',
   );
 }

@@ -47,7 +47,12 @@ test('explain: the verdict follows what keeps messages from the client, the wors
     [{ room: 0, inFlight: 10 }, 'later', /limit of unacknowledged messages is reached \(10\)/],
     [{ state: 'away', endsAtMs: 1_005_000 }, 'later', /expires at 1970-01-01T00:16:45/],
     [{ state: 'away', matching: [{ ...SUBSCRIPTION, qos: 0 }] }, 'no', /no messages are kept while it is offline/],
-    [{ gap: 4 }, 'partly', /4 messages were deleted from the log/],
+    [{ gap: 4, uncounted: 4 }, 'partly', /4 messages were deleted from the log/],
+    [
+      { state: 'away', excess: { messages: 30, limit: 'messages', limitValue: 50, dropsOldest: true } },
+      'later',
+      /over the limit of 50 messages \(mqtt.queue_messages_max\): 30 older messages will not arrive/,
+    ],
     [{ inFlight: 5, silentSinceMs: 983_000 }, 'partly', /5 messages are unacknowledged, for 17 s/],
     [{ inFlight: 5, silentSinceMs: 999_000 }, 'yes', /nothing delays/],
     [{ inFlight: 10, room: 0, silentSinceMs: 983_000 }, 'later', /10 messages are unacknowledged/],

@@ -41,7 +41,14 @@ export class PlansRig {
       clock: { nowMs: () => this.nowMs },
       limits: { subscriptionsMax: 100_000, retained: { messagesMax: 0, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 } },
     });
-    const context = { broker: this.broker, transport: { topicsMax }, access: { rights: this.#rights }, run: this.#run, counts: [] };
+    const context = {
+      broker: this.broker,
+      transport: { topicsMax },
+      access: { rights: this.#rights },
+      run: this.#run,
+      counts: [],
+      observers: { withholding: new Set() },
+    };
     this.plans = new ShardPlans(context as unknown as ShardContext);
     Object.assign(context, { plans: this.plans });
   }
