@@ -1,5 +1,5 @@
 /** How long output may be on its way to the client. A link with a longer round trip gets only the smallest window. */
-const DELAY_MS = 500;
+const DELAY_MS = 400;
 const NO_PROBE = -1;
 
 /** In bytes or in messages. */
