@@ -74,6 +74,12 @@ const LEVELS = {
   'message-places': 13,
   /** Shards tell operators the last payloads that did not match a schema. */
   'schema-faults': 13,
+  /** The catalogue has the command that creates several access rules, and writes a user, as a whole. */
+  'put-access': 13,
+  /** A request to cancel a delayed message may be limited to one tenant. */
+  'tenant-cancel': 13,
+  /** The patterns of lists may ignore case. */
+  'caseless-patterns': 13,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type Feature = keyof typeof LEVELS;

@@ -5,6 +5,7 @@ import { storedSecretKeyOf } from '../../base/secret-keys.js';
 import { faultOfAmqpUser, faultOfPermission, faultOfVhost } from './apply-amqp.js';
 import type { Command, CommandOutcome, Expected, PlainKind, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
+import { keyText } from './keys.js';
 import {
   COMMENT_LENGTH_MAX,
   FILTER_LENGTH_MAX,
@@ -96,10 +97,31 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
 };
 
 export function putPlain<K extends PlainKind>(edit: Edit, kind: K, value: ValueByKind[K], expected: Expected): CommandOutcome {
-  const current = edit.tables.get(kind, value);
-  const fault = CHECKS[kind](edit, value) ?? faultOfExpected(current, expected) ?? (current === null ? edit.faultOfCount(kind, 1) : null);
+  const fault = faultOfPut(edit, kind, value, expected);
   if (fault !== null) return fault;
   edit.put(kind, value);
+  return edit.accept();
+}
+
+function faultOfPut<K extends PlainKind>(edit: Edit, kind: K, value: ValueByKind[K], expected: Expected): Refused | null {
+  const current = edit.tables.get(kind, value);
+  return CHECKS[kind](edit, value) ?? faultOfExpected(current, expected) ?? (current === null ? edit.faultOfCount(kind, 1) : null);
+}
+
+export function putAccess(edit: Edit, { rules, user, expected }: Command<'put-access'>): CommandOutcome {
+  const keys = rules.map((rule) => keyText('acl-rule', rule));
+  const fault =
+    (user === undefined ? null : faultOfPut(edit, 'user', user, expected)) ??
+    (rules.length === 0 ? refuse('invalid', 'rules: must not be empty') : null) ??
+    faultOfSet('rules', keys) ??
+    edit.faultOfCount('acl-rule', rules.length);
+  if (fault !== null) return fault;
+  for (const rule of rules) {
+    const refused = faultOfPut(edit, 'acl-rule', rule, 0);
+    if (refused !== null) return { ...refused, detail: `rule "${rule.name}": ${refused.detail}` };
+  }
+  if (user !== undefined) edit.put('user', user);
+  for (const rule of rules) edit.put('acl-rule', rule);
   return edit.accept();
 }
 

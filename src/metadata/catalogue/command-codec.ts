@@ -12,6 +12,7 @@ import {
   list,
   NewerVersion,
   optionalFlag,
+  optionalLast,
   record,
   secret,
   sparseRecord,
@@ -152,6 +153,13 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
     number: 65,
     form: record({ kind: constant('put-closing-rule'), value: VALUES['acl-rule'] }),
     isAudited: false, // It follows every deletion of a rule. The audit log has the record, if one is written.
+  },
+  'put-access': {
+    number: 66,
+    form: record(
+      { kind: constant('put-access'), rules: list(VALUES['acl-rule']), expected, user: optionalLast(VALUES.user) },
+      { user: undefined },
+    ),
   },
   'put-user': { number: 32, form: record({ kind: constant('put-user'), value: VALUES.user, expected }) },
   'delete-user': { number: 33, form: record({ kind: constant('delete-user'), key: KEYS.user, expected }) },

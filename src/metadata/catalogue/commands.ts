@@ -93,6 +93,12 @@ interface SpecialCommands {
   readonly 'clear-tenant': Delete<'tenant'>;
   /** Writes the rule only if its tenant has no rule about that kind of resource. It needs feature level 13. */
   readonly 'put-closing-rule': { readonly value: ValueByKind['acl-rule'] };
+  /** Creates the rules and writes the user, or changes nothing. `expected` is about the user. It needs feature level 13. */
+  readonly 'put-access': {
+    readonly rules: readonly ValueByKind['acl-rule'][];
+    readonly expected: Expected;
+    readonly user?: ValueByKind['user'] | undefined;
+  };
   /** Allocates the id. With `hasBlocks`, the stream keeps its partitions in blocks (base/stream-ids.ts). */
   readonly 'create-stream': { readonly stream: StreamWish; readonly hasBlocks?: boolean | undefined };
   readonly 'change-stream': { readonly stream: StreamWish; readonly expected: Expected };

@@ -2,7 +2,7 @@ import { forgetUser } from './apply-amqp.js';
 import { beginAnew, changeCluster, changeNode, initialiseCluster, registerNode, removeNode, retireNode } from './apply-nodes.js';
 import { commitOffsets, deleteGroup } from './apply-offsets.js';
 import { placeGroup, putShape, unplaceGroup } from './apply-placement.js';
-import { deletePlain, putClosingRule, putPlain } from './apply-plain.js';
+import { deletePlain, putAccess, putClosingRule, putPlain } from './apply-plain.js';
 import { configureSchemas, deleteSchema, putSchema, registerSchema, retireSchemas } from './apply-schemas.js';
 import { changeStream, createStream, deleteStream, importStreams } from './apply-streams.js';
 import { clearTenant, deleteTenant, putTenant } from './apply-tenants.js';
@@ -41,6 +41,7 @@ const RULES: { readonly [K in CommandKind]: Rule<K> } = {
   'put-acl-rule': (edit, { value, expected }) => putPlain(edit, 'acl-rule', value, expected),
   'delete-acl-rule': (edit, { key, expected }) => deletePlain(edit, 'acl-rule', key, expected),
   'put-closing-rule': putClosingRule,
+  'put-access': putAccess,
   'put-ban': (edit, { value, expected }) => putPlain(edit, 'ban', value, expected),
   'delete-ban': (edit, { key, expected }) => deletePlain(edit, 'ban', key, expected),
   'put-retained-settings': (edit, { value, expected }) => putPlain(edit, 'retained-settings', value, expected),

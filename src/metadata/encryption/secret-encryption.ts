@@ -84,13 +84,13 @@ export class SecretEncryption {
 
   /** The command that must be applied first, because these have secrets and the cluster has yet to generate its key. */
   keyCommandFor(envelopes: readonly CommandEnvelope[]): Command | null {
-    const isDue = envelopes.some(({ command }) => hasSecrets(command)) && this.#writeKeyId() === null && this.#needsGeneratedKey();
+    const isDue = envelopes.some(({ command }) => holderIn(command) !== null) && this.#writeKeyId() === null && this.#needsGeneratedKey();
     return isDue ? putGeneratedKey(this.#fileKeys.at(0)) : null;
   }
 
   /** @returns the commands as they may be stored, or the reason for refusing all of them. */
   encrypt(envelopes: readonly CommandEnvelope[]): readonly CommandEnvelope[] | string {
-    const holders = envelopes.flatMap(({ command }) => (hasSecrets(command) ? [command.value] : []));
+    const holders = envelopes.flatMap(({ command }) => holderIn(command) ?? []);
     if (holders.length === 0) return envelopes;
     const keyId = this.#writeKeyId();
     for (const holder of holders) {
@@ -98,10 +98,12 @@ export class SecretEncryption {
       if (fault !== null) return `${kindOf(holder)} "${holder.name}": ${fault}`;
     }
     if (keyId === null) return envelopes;
-    return envelopes.map(({ command, requestId }) => ({
-      command: hasSecrets(command) ? this.#encryptedPut(command.value, keyId, command.expected) : command,
-      requestId,
-    }));
+    return envelopes.map(({ command, requestId }) => {
+      const holder = holderIn(command);
+      if (holder === null || !('expected' in command)) return { command, requestId };
+      const put = this.#encryptedPut(holder, keyId, command.expected);
+      return { command: command.kind === 'put-access' && put.kind === 'put-user' ? { ...command, user: put.value } : put, requestId };
+    });
   }
 
   /** A secret that cannot be decrypted stays as it is, and its users must check for that (base/encrypted-text.ts). */
@@ -289,10 +291,11 @@ export class SecretEncryption {
   }
 }
 
-/** An empty value is left as it is, for the catalogue to refuse. */
-function hasSecrets(command: Command): command is Command<'put-secret' | 'put-user'> {
-  if (command.kind === 'put-user') return hasSecretKeys(command.value);
-  return command.kind === 'put-secret' && command.value.value !== '';
+/** Returns the record with secrets that a command writes, or null. An empty value is left as it is, for the catalogue to refuse. */
+function holderIn(command: Command): SecretHolder | null {
+  if (command.kind === 'put-secret') return command.value.value === '' ? null : command.value;
+  const user = command.kind === 'put-user' ? command.value : command.kind === 'put-access' ? command.user : undefined;
+  return user !== undefined && hasSecretKeys(user) ? user : null;
 }
 
 function keyIdOf(holder: SecretHolder): string | null {

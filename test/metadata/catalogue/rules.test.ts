@@ -62,6 +62,26 @@ test('rules: compare-and-set holds for every kind that has it', () => {
   }
 });
 
+test('rules: a user and new access rules are written together, or not at all', () => {
+  const machine = new Machine();
+  const command = SAMPLES['put-access'];
+  const [rule] = command.rules;
+  const taken = SAMPLES['put-acl-rule'].value;
+  machine.accept(SAMPLES['put-acl-rule']);
+  refusals(machine, [
+    [{ ...command, rules: [rule, taken] }, 'exists', /rule "devices": already exists/],
+    [{ ...command, rules: [rule, { ...taken, name: 'bad', filter: '#/a' }] }, 'invalid', /rule "bad"/],
+    [{ ...command, rules: [rule, rule] }, 'invalid', /duplicate/],
+    [{ ...command, expected: 5 }, 'not-found', /does not exist/],
+  ]);
+  const { revision } = machine.accept(command);
+  const { reader } = machine.catalogue;
+  assert.deepEqual(
+    [reader.get('user', { tenant: T, name: 'jürg' })?.revision, reader.get('acl-rule', rule)?.revision],
+    [revision, revision],
+  );
+});
+
 test('rules: a record that must be there and is not is told apart from one that changed', () => {
   const machine = new Machine();
   refusals(machine, [

@@ -84,6 +84,12 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
     expected: 0,
   },
   'put-closing-rule': { kind: 'put-closing-rule', value: closingRuleFor({ tenant: T, actions: ['use-group'], filter: 'billing' }) },
+  'put-access': {
+    kind: 'put-access',
+    rules: [{ ...closingRuleFor({ tenant: T, actions: ['use-transaction'], filter: 'tx' }), name: 'a' }],
+    expected: null,
+    user: { tenant: T, name: 'jürg', passwordHash: '', isSuperuser: false, comment: '', scram: [] },
+  },
   'put-acl-rule': {
     kind: 'put-acl-rule',
     value: {
@@ -222,7 +228,7 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
 
 export const ALL_SAMPLES: readonly Command[] = Object.values(SAMPLES);
 export const PUT_SAMPLES: readonly Command[] = ALL_SAMPLES.filter(
-  ({ kind }) => !/^(delete|clear|unplace|remove|retire|begin|import|put-closing)/.test(kind),
+  ({ kind }) => !/^(delete|clear|unplace|remove|retire|begin|import|put-closing|put-access)/.test(kind),
 );
 
 /** Each is accepted after those before it. */
@@ -230,6 +236,7 @@ export const SAMPLES_IN_TURN: readonly Command[] = ALL_SAMPLES.flatMap((command)
   if (command.kind === 'import') return []; // Only where there is nothing.
   if (command.kind === 'retire-node') return [{ ...SAMPLES['register-node'], id: 0, uuid: command.uuid, roles: ['broker'] }, command];
   if (command.kind === 'put-closing-rule') return [command, { kind: 'delete-acl-rule', key: command.value, expected: null }];
+  if (command.kind === 'put-access') return [command, { kind: 'delete-acl-rule', key: command.rules[0], expected: null }];
   return command.kind === 'clear-tenant' ? [SAMPLES['put-tenant'], command] : [command];
 });
 
