@@ -135,6 +135,8 @@ export interface AdminAccess {
   readonly sessions?: SessionTable;
   /** For the audit log. @param error why it was refused, in words; null: signed in. */
   noteSignIn(by: string, error: string | null): void;
+  /** Audits a request that its caller lacks the rights for. Absent without an audit log. @param request its operation, or its method and path. */
+  noteForbidden?(by: string, request: string, error: string): void;
   /** Whether somebody may sign in with this key, of a link that the node made. Only once. */
   takeKey(key: string): boolean;
   readonly events: NodeEvents;

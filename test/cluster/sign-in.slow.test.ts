@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { AUDIT_LIST } from '../../src/admin/questions/audit.js';
 import { OIDC_CALLBACK_PATH } from '../../src/settings/oidc-schema.js';
 import { IdentityProvider } from '../admin/oidc/identity-provider.js';
 import { Cluster } from '../harness/cluster.js';
@@ -57,6 +58,13 @@ test('cluster: a sign-in and its end hold on every node, and need no majority', 
     await expectOn(all, person, 200, 'single sign-on holds');
 
     await succeed(n1, 'POST', '/operators', person.cookie, ANN);
+    const authorsOnN3 = async (): Promise<string[]> => {
+      const { items } = AUDIT_LIST.answers.parse(JSON.parse((await succeed(n3, 'GET', '/audit?event=operator.*', person.cookie)).text));
+      return items
+        .filter(({ entry }) => entry.about === 'ann' && !entry.isRepeat)
+        .map(({ entry }) => entry.who.replace(/^http \S+| \(.*/g, ''));
+    };
+    await eventually('another node has the author', async () => (await authorsOnN3()).join() === ' by sso ann', WAIT_MS);
     const signIn = (password = ANN.password): Promise<Reply> => succeed(n1, 'POST', '/session', '', { ...ANN, password });
     const [leaving, changing, other] = [await signIn(), await signIn(), await signIn()];
     for (const session of [leaving, changing, other]) await expectOn(all, session, 200, 'a sign-in by password holds');

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastify, { type FastifyHttpOptions, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { faultOfParsing, parseBoundedJson } from '../../base/bounded-json.js';
-import { BrokerError } from '../../base/errors.js';
+import { BrokerError, describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { EXPOSITION_TYPE } from '../../telemetry/metrics/exposition.js';
 import type { SingleSignOn } from '../oidc/single-sign-on.js';
@@ -56,6 +56,10 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Null: somebody without token and cookie, where that is enough. */
     caller: Caller | null;
+    /** The request has reached an audited operation, which records its outcome itself. */
+    isAudited: boolean;
+    /** The name of the operation, if the path does not tell it. */
+    operation: string;
   }
 }
 
@@ -116,6 +120,13 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
     const told = problemOf(error);
     if (told.status >= 500 && !(error instanceof BrokerError))
       log.error('http.failed', 'an HTTP request failed with an internal error', { error, url: request.routeOptions.url });
+    // The query is left out, because it may have a secret.
+    if (told.status === 403 && request.caller !== null && !request.isAudited)
+      access.noteForbidden?.(
+        request.caller.by,
+        request.operation || `${request.method} ${request.url.split('?', 1)[0]}`,
+        describeError(error),
+      );
     return reply.code(told.status).type(PROBLEM_TYPE).send(told);
   });
   app.setNotFoundHandler((_request, reply) =>
@@ -126,6 +137,8 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
   );
   const callers = new Callers({ token, accounts: access.accounts, sessions, sso, isBehindProxy });
   app.decorateRequest('caller', null);
+  app.decorateRequest('isAudited', false);
+  app.decorateRequest('operation', '');
   app.addHook('onRequest', async (request, reply) => {
     reply.header('x-content-type-options', 'nosniff');
     const caller = callers.of(request.raw, request.ip);
@@ -165,10 +178,12 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
       method: http.method,
       url,
       config: { needs: question },
-      handler: async ({ params, query, body, raw, ip, caller: before }, reply) => {
+      handler: async (request, reply) => {
+        const { params, query, body, raw, ip, caller: before } = request;
         const caller = before === null ? null : callers.stillOf(raw, ip, before); // A body may come long after its headers.
         if (caller === null) throw notAuthenticated();
         const ask = permittedAsk(question, askOf(route, params, query, body), caller, raw.headers);
+        request.isAudited = question.isAudited;
         const answer = await access.ask(question.name, ask, caller.by);
         return bodyOf(question, answer, reply);
       },

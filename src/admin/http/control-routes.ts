@@ -43,9 +43,12 @@ export function addControlRoutes(app: FastifyInstance, access: AdminAccess, call
       throw new BrokerError('RMQ-1036', '(the request has an unexpected format)', {
         cure: 'Use the robust-ctl that has the same version as the server',
       });
+    request.operation = asked.question;
     const question = servedQuestion(questions, asked.question);
     checkNeed(question, caller);
-    return bodyOf(question, await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by), reply);
+    const ask = askOfCaller(question, asked.ask, caller);
+    request.isAudited = question.isAudited;
+    return bodyOf(question, await access.ask(question.name, ask, caller.by), reply);
   });
 }
 

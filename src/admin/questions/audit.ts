@@ -18,6 +18,8 @@ const auditRow = openObject({
   event: z.string().describe('Kind of event, such as `operator.changed`, `ban.written` or `authentication.refused`'),
   fields: z.record(z.string(), z.unknown()).describe('Further fields of the record, which depend on the event'),
   entry: entry.describe('The record as `audit tail` shows it'),
+  action: z.string().describe('The action in words, such as `save access rule`'),
+  result: z.string().describe('The outcome in words: `done`, or a refusal with its reason'),
 });
 export type AuditRow = Infer<typeof auditRow>;
 

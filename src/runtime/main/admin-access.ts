@@ -90,6 +90,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     accounts: node.accounts,
     sessions: sessionTable(node.answers.asked, () => leaderCheck(node.metadata.status).isWell),
     noteSignIn: (by, error) => node.audit.noteSignIn(by, error),
+    noteForbidden: (by, request, error) => node.audit.noteForbidden(by, request, error),
     httpSource: async (tenant, name) =>
       (await import('../serving/connectors/http-sources.js')).httpSourceOf(node.metadata.catalogue.reader, node.connectors, tenant, name),
     takeKey: (key) => node.links.take(key),

@@ -172,6 +172,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     clock,
     log,
     tell: (event, fields) => watch.events.onAudit(event, fields),
+    share: (requests) => answers.asked.others.shareRequests(requests),
   });
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
@@ -194,6 +195,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     log,
     authCaughtUp: () => auth.caughtUp(),
     isJoining: () => metadata.isJoining,
+    onSharedRequests: (requests) => audit.onShared(requests),
     about: () => aboutNode(parts),
     propose,
     askCluster: (question) => membership.commands.answer(question),

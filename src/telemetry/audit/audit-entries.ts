@@ -4,8 +4,9 @@
     2026-03-01T12:00:00.000Z  http 10.0.0.7 as ann       acl-rule-put    no-guests  done
     2026-03-01T12:00:04.000Z  client sensor-7, 10.0.0.9  authentication  -          refused: wrong password (3 times)
 
-  A change by an operator has two records: what was asked, by whom, and what the catalogue has since. On the node that was asked both are there, and
-  are one row; other nodes have the second alone.
+  A change by an operator has two records: what was asked, by whom, and what the catalogue has since. They are one row. The node
+  that was asked sends the first to the other nodes. Further records that follow from a request, such as the users of a deleted tenant, are
+  rows of their own with the request's author.
 */
 
 export interface AuditEntry {
@@ -23,11 +24,14 @@ interface Read extends AuditEntry {
   /** The question of an operator that is done; the kind of a record that was changed. */
   readonly done: string | null;
   readonly changed: string | null;
+  /** The tenant of a request or a changed record. A tenant belongs to itself. Empty if there is none. */
+  readonly tenant: string;
 }
 
 /** Between the two records of a change: time, and other records. */
 const APART_MS_MAX = 5000;
 const APART_MAX = 100;
+const CONSEQUENCES_MAX = 1000;
 const DEFAULT_TENANT = 'default';
 /** Fields that name what something is about, where it has no name of its own. */
 const NAMING = ['key', 'clientId', 'user', 'client', 'group', 'topic', 'filter', 'address'] as const;
@@ -51,6 +55,16 @@ const SHOWN = new Set([
 /** Refusals whose reason is the topic, queue or exchange. */
 const ABOUT_TOPICS = new Set(['publish', 'subscribe', 'will', 'resource']);
 
+/** Requests that change further records of their tenant, and the event and object of those changes. */
+const CONSEQUENCES: readonly (readonly [request: RegExp, change: RegExp])[] = [
+  [/tenant-(?:delete|clear)$|^(?:delete|clear)-tenant$|^amqp-vhost-delete$/, /^(?!setting)[\w-]+\.deleted /],
+  [/tenant-put$|^put-tenant$|^amqp-vhost-put$/, /^tenant\.written |^stream\.written mqtt of tenant /],
+  [/^mqtt-user-put$/, /^acl-rule\.written (?:the-rest|.* (?:publish|subscribe) \d+)/],
+  [/^acl-rule-create$/, /^acl-rule\.written the-rest/],
+  [/^mqtt-acl-rule-delete$/, /^acl-rule\.written closed-/],
+  [/user-delete$/, /^(?:permission|amqp-user)\.deleted /],
+];
+
 /** Returns one entry for each event. @param lines of the log, the oldest first. One that is damaged is shown as it is. */
 export function auditEntries(lines: readonly string[]): readonly AuditEntry[] {
   return entriesOfLines(lines).filter(({ isRepeat }) => !isRepeat);
@@ -64,7 +78,11 @@ export function entriesOfLines(lines: readonly string[]): readonly (AuditEntry &
     const near = entry.changed === null ? [] : entries.slice(Math.max(0, at - APART_MAX), at + APART_MAX);
     const asked = near.find((other) => !told.has(other) && isOf(other, entry));
     if (asked !== undefined) told.add(asked);
-    const { time, who, what, about, outcome } = entry;
+    const { time, what, about, outcome } = entry;
+    const isUnexplained = entry.changed !== null && asked === undefined;
+    // A request is recorded when it has ended, so it comes after what it has changed.
+    const cause = isUnexplained ? entries.slice(at, at + CONSEQUENCES_MAX).find((other) => isCauseOf(other, entry)) : undefined;
+    const who = cause?.who ?? entry.who;
     return { time, who, what, about, outcome, isRepeat: asked !== undefined };
   });
 }
@@ -73,12 +91,21 @@ export function entriesOfLines(lines: readonly string[]): readonly (AuditEntry &
 function isOf({ done, about, time }: Read, change: Read): boolean {
   const noun = change.changed?.split('-').at(-1) ?? '';
   const subject = done?.replace(/^(?:sink|source)-/, 'connector-');
-  return subject?.includes(noun) === true && about === change.about && Math.abs(Date.parse(time) - Date.parse(change.time)) <= APART_MS_MAX;
+  return subject?.includes(noun) === true && about === change.about && isNear(time, change.time);
+}
+
+function isCauseOf({ done, tenant, time }: Read, change: Read): boolean {
+  if (done === null || (change.tenant !== '' && change.tenant !== tenant) || !isNear(time, change.time)) return false;
+  return CONSEQUENCES.some(([request, effect]) => request.test(done) && effect.test(`${change.what}.${change.outcome} ${change.about}`));
+}
+
+function isNear(time: string, other: string): boolean {
+  return Math.abs(Date.parse(time) - Date.parse(other)) <= APART_MS_MAX;
 }
 
 function entryOf(line: string): Read {
   const fields = fieldsOf(line);
-  if (fields === null) return { time: '', who: '', what: 'damaged', about: line, outcome: '', done: null, changed: null };
+  if (fields === null) return { time: '', who: '', what: 'damaged', about: line, outcome: '', done: null, changed: null, tenant: '' };
   const time = textOf(fields.time);
   const who = textOf(fields.by) || clientOf(fields);
   const [what = '', outcome = ''] = textOf(fields.event).split('.');
@@ -87,17 +114,23 @@ function entryOf(line: string): Read {
     const isDone = outcome === 'done';
     const error = isDone ? '' : `: ${textOf(fields.error)}`;
     const asked = { what: question.replace(/^mqtt-/, ''), about: thingOf(fields.ask), outcome: outcome + error };
-    return { time, who, ...asked, done: isDone ? question : null, changed: null };
+    const tenant = /tenant|vhost/.test(question) ? textOf(fields.ask.name) : textOf(fields.ask.tenant) || DEFAULT_TENANT;
+    return { time, who, ...asked, done: isDone ? question : null, changed: null, tenant };
   }
   const changed = isFields(fields.record) ? fields.record : isFields(fields.key) ? fields.key : null;
-  if (changed !== null) return { time, who, what, about: thingOf(changed), outcome, done: null, changed: what };
+  if (changed !== null) {
+    const tenant = textOf(what === 'tenant' ? changed.name : changed.tenant);
+    return { time, who, what, about: thingOf(changed), outcome, done: null, changed: what, tenant };
+  }
   const why = textOf(fields.why) || textOf(fields.error);
   const isAboutTopic = ABOUT_TOPICS.has(what);
   const times = typeof fields.count === 'number' && fields.count > 1 ? ` (${fields.count} times)` : '';
   return {
-    ...{ time, who, what, about: isAboutTopic ? why : restOf(fields) },
+    ...{ time, who, what, about: isAboutTopic ? why : textOf(fields.request) || restOf(fields) },
     outcome: `${outcome}${why === '' || isAboutTopic ? '' : `: ${why}`}${times}`,
-    ...{ done: null, changed: null },
+    done: null,
+    changed: null,
+    tenant: '',
   };
 }
 

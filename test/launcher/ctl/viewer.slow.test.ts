@@ -88,7 +88,8 @@ test('viewer: no command changes anything', async () => {
   await said(broker, 'tenant', 'create', 'last-change');
   const audit = (): Promise<string> => said(broker, 'audit', 'tail', '--count', '1000', '-o', 'json');
   await eventually('the audit log is written', async () => (await audit()).includes('last-change'), 60_000);
-  assert.doesNotMatch(await audit(), /by token onlooker/);
+  const ofViewer = (await audit()).split('\n').filter((line) => line.includes('by token onlooker'));
+  assert.deepEqual([...new Set(ofViewer.map((line) => JSON.parse(line).event))], ['request.refused']);
 });
 
 /** Splits an example as a shell would. Its addresses become the broker's own, and its files are kept in the test's folder. */

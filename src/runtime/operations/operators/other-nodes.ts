@@ -55,6 +55,11 @@ export class OtherNodes {
     return replies.flatMap(([node, reply]) => (fieldOf(reply, 'body') === true ? [] : this.#shards.ofNode(node.id)));
   }
 
+  /** Passes audited requests to the audit logs of the other nodes. A node that is away, or runs 0.11, misses them. */
+  shareRequests(requests: readonly object[]): void {
+    void this.#callAll({ kind: 'audit', requests });
+  }
+
   async #callAll(request: object): Promise<(readonly [node: PlanNode, reply: unknown])[]> {
     const cluster = this.#cluster;
     if (cluster === null || cluster.plan === null) return [];

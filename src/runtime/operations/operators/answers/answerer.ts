@@ -31,6 +31,8 @@ export interface AskedNode {
   readonly connectors: NodeConnectors | null;
   /** Absent on a node that has only the role meta. */
   readonly backups?: (() => Promise<BackupHistory>) | undefined;
+  /** Records the audited requests of another node. Absent on a node that has only the role meta. */
+  readonly onSharedRequests?: ((requests: readonly object[]) => void) | undefined;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */

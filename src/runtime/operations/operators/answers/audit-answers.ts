@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { AUDIT_LIST, type AuditListAsk, type AuditPage, type AuditRow } from '../../../../admin/questions/audit.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { matchesGlob } from '../../../../base/glob.js';
+import { type AuditWords, wordsOfEntry } from '../../../../telemetry/audit/audit-actions.js';
 import { entriesOfLines } from '../../../../telemetry/audit/audit-entries.js';
 import { type AuditPlace, latestRecords } from '../../../../telemetry/audit/latest-records.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -11,7 +12,7 @@ import { cursorOf, partsOf } from './pages.js';
 /** Of an answer: who looks for something rare goes on from there. */
 const ANSWER_MS_MAX = 1000;
 
-type Found = Omit<AuditRow, 'entry'> & { readonly line: string };
+type Found = Omit<AuditRow, 'entry' | keyof AuditWords> & { readonly line: string };
 
 async function listAudit({ about, clock }: AskedNode, { after, limit, match, event }: AuditListAsk): Promise<AuditPage> {
   const directory = join(about().settings.data_path, 'audit');
@@ -36,7 +37,7 @@ function withEntries(found: readonly Found[]): AuditRow[] {
   const entries = entriesOfLines(found.map(({ line }) => line).reverse());
   return found.map(({ line: _line, ...row }, at) => {
     const { time: _time, ...entry } = entries[found.length - 1 - at];
-    return { ...row, entry };
+    return { ...row, entry, ...wordsOfEntry(row.event, entry, 'ask' in row.fields) };
   });
 }
 
@@ -62,8 +63,10 @@ function rowOf(line: string): Found | null {
   return typeof seq === 'number' && typeof event === 'string' && !Number.isNaN(atMs) ? { seq, atMs, event, fields, line } : null;
 }
 
-function hasText({ event, fields }: Found, text: string): boolean {
-  return event.toLowerCase().includes(text) || JSON.stringify(fields).toLowerCase().includes(text);
+/** Searches the record, and the words in which it is shown. */
+function hasText(found: Found, text: string): boolean {
+  const [{ event, fields, entry, action, result }] = withEntries([found]);
+  return [event, JSON.stringify(fields), entry.who, `${action} ${entry.about} ${result}`].some((part) => part.toLowerCase().includes(text));
 }
 
 export const AUDIT_ANSWERS: readonly Answerer[] = [answerer(AUDIT_LIST, listAudit)];

@@ -19,6 +19,7 @@ import { OWN_TRACE_ANSWERS } from './trace-answers.js';
 
     ask        an operator's question, answered for this node alone          operators/other-nodes.ts
     catch-up   answered when the threads have a revision of the catalogue    operators/other-nodes.ts
+    audit      requests that have changed the catalogue, for the audit log   operators/other-nodes.ts
     watch      the packets and events that the other node wants              watch/peer-feeds.ts
     has-object whether this node's remote store has an object; null if unknown  storage/ask-other-nodes.ts
 
@@ -29,9 +30,12 @@ import { OWN_TRACE_ANSWERS } from './trace-answers.js';
 const CATCH_UP_MS_MAX = 2000;
 const CATCH_UP_LOOK_MS = 5;
 
+const SHARED_REQUEST = z.object({ question: z.string(), ask: z.looseObject({}), by: z.string(), node: z.string() });
+
 const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('ask'), question: z.string(), ask: z.unknown() }),
   z.object({ kind: z.literal('catch-up'), revision: z.int().min(0) }),
+  z.object({ kind: z.literal('audit'), requests: z.array(SHARED_REQUEST) }),
   z.object({ kind: z.literal('watch'), watch: WATCH_REQUEST, waitsForShards: z.boolean() }),
   z.object({ kind: z.literal('has-object'), name: z.string().refine(isObjectName) }),
 ]);
@@ -70,6 +74,9 @@ async function bodyOf(node: AskedNode, threadsDone: ThreadsDone, request: z.infe
     }
     case 'catch-up':
       return (await hasRevision(node, request.revision)) && (await threadsDone()).length === 0;
+    case 'audit':
+      node.onSharedRequests?.(request.requests);
+      return true;
     case 'has-object':
       return (await node.storage?.has(request.name).catch(() => null)) ?? null;
     case 'watch': {
