@@ -17,6 +17,7 @@ export const BACKUP_ROW = openObject({
   startedAtMs: z.number(),
   endedAtMs: z.number().nullable(),
   copiedBytes: z.number(),
+  storedBytes: z.number().optional().describe('Size of a saved backup; an incremental one stores less than is copied'),
   expectedBytes: z.number().describe('An estimate, which is never below `copiedBytes`'),
   resumes: z.int().describe('How often the backup went on after an interruption'),
   error: z.string().describe('Why it failed or was interrupted; otherwise empty'),

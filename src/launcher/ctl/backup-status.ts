@@ -12,7 +12,7 @@ export const BACKUP_STATUS_VERB: Verb = questionVerb('backup-status', BACKUP_STA
   },
 });
 
-function cellsOf({ startedAtMs, kind, state, copiedBytes, expectedBytes, location, error }: BackupRow): string[] {
+function cellsOf({ startedAtMs, kind, state, copiedBytes, storedBytes, expectedBytes, location, error }: BackupRow): string[] {
   const total = state === 'copying' ? ` of about ${bytesText(expectedBytes)}` : '';
-  return [secondText(startedAtMs), kind, state, bytesText(copiedBytes) + total, location || '-', error || '-'];
+  return [secondText(startedAtMs), kind, state, bytesText(storedBytes ?? copiedBytes) + total, location || '-', error || '-'];
 }

@@ -90,6 +90,7 @@ test('backup: a chain has only new data, across a crash, a split and a directory
   const bytes = await increment(1);
   const { latest } = await read(broker, 'backup-status');
   assert.deepEqual([latest.length, latest[0].kind, latest[0].state, latest[1].resumes], [2, 'incremental', 'saved', full.resumes]);
+  assert.equal(latest[0].storedBytes, bytes);
   assert.ok(bytes < 50 * 4000 + 300_000 && latest[0].copiedBytes < full.bytes / 10, `${bytes} stored, ${latest[0].copiedBytes} sent`);
 
   await broker.stop();

@@ -45,12 +45,13 @@ export class BackupHistory {
     if (row !== undefined) this.#rows.set(id, { ...row, copiedBytes, expectedBytes: Math.max(copiedBytes, expectedBytes) });
   }
 
-  end(id: string, state: Exclude<BackupRow['state'], 'copying'>, error = ''): void {
+  end(id: string, state: Exclude<BackupRow['state'], 'copying'>, error = '', storedBytes?: number): void {
     const row = this.#rows.get(id);
     // Both the node and robust-ctl report a failure, and the first has its cause.
     if (row === undefined || (row.state === 'failed' && row.error !== CLIENT_GONE)) return;
     const expectedBytes = state === 'sent' ? row.copiedBytes : row.expectedBytes;
-    this.#rows.set(id, { ...row, state, error, expectedBytes, endedAtMs: Math.floor(this.#clock.nowMs()) });
+    const stored = storedBytes === undefined ? {} : { storedBytes };
+    this.#rows.set(id, { ...row, ...stored, state, error, expectedBytes, endedAtMs: Math.floor(this.#clock.nowMs()) });
     this.#save();
   }
 

@@ -25,6 +25,8 @@ export interface OutcomeOrder {
   readonly kind: 'outcome';
   readonly id: string;
   readonly error: string | null;
+  /** The size of the saved backup. The node sends more, because robust-ctl drops the parts that the base already has. */
+  readonly storedBytes?: number | undefined;
 }
 
 export type BackupOrder = PassOrder | OutcomeOrder;
@@ -43,5 +45,5 @@ export const BACKUP_ORDER: z.ZodType<BackupOrder> = z.discriminatedUnion('kind',
     clusterId: TEXT.nullable(),
     held: HELD_DATA,
   }),
-  z.object({ kind: z.literal('outcome'), id: z.guid(), error: TEXT.nullable() }),
+  z.object({ kind: z.literal('outcome'), id: z.guid(), error: TEXT.nullable(), storedBytes: z.int().optional() }),
 ]);

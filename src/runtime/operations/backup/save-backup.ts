@@ -36,7 +36,7 @@ export async function saveBackup(settings: () => Settings, request: SaveRequest)
       const stored = await draft.finish();
       if (stored !== null) await readArchive(stored, ({ bytes }) => request.onProgress('verifying', bytes, writer.bytes));
       await draft.publish();
-      if (stored !== null) await reportOutcome(request, { kind: 'outcome', id, error: null });
+      if (stored !== null) await reportOutcome(request, { kind: 'outcome', id, error: null, storedBytes: writer.bytes });
       return { ...reportOf({ header, bytes: writer.bytes, objects: writer.objects, passes: writer.passes }), encryptionKeys, chainGap };
     } catch (error) {
       await draft.discard().catch(() => {}); // The first error says more, and what remains is no valid backup.

@@ -34,7 +34,7 @@ const TEMPORARY_CODES: readonly string[] = ['RMQ-1024', 'RMQ-1029'];
 export async function* sendBackup(node: BackedUpNode, orderLine: string | null): AsyncGenerator<Uint8Array> {
   const order = orderLine === null ? plainOrder() : BACKUP_ORDER.parse(JSON.parse(orderLine));
   if (order.kind === 'pass') yield* sendPass(node, order, orderLine !== null);
-  else node.history.end(order.id, order.error === null ? 'saved' : 'failed', order.error ?? '');
+  else node.history.end(order.id, order.error === null ? 'saved' : 'failed', order.error ?? '', order.storedBytes);
 }
 
 function plainOrder(): PassOrder {
