@@ -103,3 +103,8 @@ export function isPersonalRule({ principal, actions }: Pick<RuleShape, 'principa
 
 /** An access rule for this user applies to the clients that have no user name. */
 export const ANONYMOUS_PRINCIPAL = '$anonymous';
+
+/** Why no user may have this name, or null. */
+export function faultOfUserName(name: string): string | null {
+  return name === ANONYMOUS_PRINCIPAL ? `the name ${name} is reserved: in access rules it stands for all anonymous clients` : null;
+}

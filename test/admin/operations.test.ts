@@ -26,15 +26,15 @@ const RELEASED = {
     mqtt-tenant-list mqtt-topic-list mqtt-topic-rewrite-list mqtt-user-list rule-list rule-show schema-list schema-show
     sink-dead-letter-list sink-explain sink-list sink-show slow-subscriber-list source-dead-letter-list source-list source-show
     stream-list stream-record-list stream-show tenant-usage-list topic-delayed-list topic-list topic-show transaction-list role-list role-show
-    stream-describe stream-read stream-seek`,
+    amqp-exchange-dependents stream-describe stream-read stream-seek`,
   'operator none audited': `
-    mqtt-delayed-cancel mqtt-trace-delete mqtt-trace-start mqtt-trace-stop`,
+    mqtt-trace-delete mqtt-trace-start mqtt-trace-stop`,
   'operator own': `
     rule-test`,
   'operator own audited': `
     amqp-connection-close amqp-publish(payload,properties) amqp-queue-move
     amqp-queue-purge amqp-take client-disconnect follow(payload) group-reset
-    mqtt-ban-delete mqtt-ban-put mqtt-client-disconnect mqtt-delayed-clear mqtt-follow(payload) mqtt-publish(payload)
+    mqtt-ban-delete mqtt-ban-put mqtt-client-disconnect mqtt-delayed-cancel mqtt-delayed-clear mqtt-follow(payload) mqtt-publish(payload)
     mqtt-retained-clear mqtt-retained-delete mqtt-session-delete mqtt-subscription-add mqtt-subscription-remove sink-pause sink-resume
     sink-retry sink-skip source-pause source-resume stream-produce(key,payload,headers)`,
   'admin none': `
@@ -52,7 +52,7 @@ const RELEASED = {
     amqp-binding-add amqp-binding-remove amqp-exchange-declare amqp-exchange-delete amqp-policy-delete amqp-policy-put
     amqp-queue-declare amqp-queue-delete group-delete mqtt-acl-rule-delete mqtt-acl-rule-put mqtt-auto-subscription-delete
     mqtt-auto-subscription-put mqtt-topic-rewrite-delete mqtt-topic-rewrite-put mqtt-user-delete mqtt-user-put(password,passwordHash)
-    mqtt-user-import(users) role-grant role-revoke
+    acl-rule-create mqtt-user-import(users) role-grant role-revoke
     rule-create rule-delete rule-update schema-bind schema-configure schema-delete schema-register(schema) schema-unbind secret-delete
     secret-set(value,url) sink-create(url,options,secrets) sink-delete(withDeadLetters) sink-discard sink-reset
     sink-propose-table(url,options,secrets)

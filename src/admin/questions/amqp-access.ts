@@ -186,6 +186,11 @@ export const PERMISSION_LIST = defineQuestion({
   isAudited: false,
 });
 
+const expected = z
+  .record(z.string(), z.string())
+  .optional()
+  .describe('Fail unless the permission still has these patterns, by their fields');
+
 export const PERMISSION_PUT = defineQuestion({
   name: 'amqp-permission-put',
   summary: 'Lets a user into a vhost, with patterns for the names of queues and exchanges',
@@ -195,6 +200,7 @@ export const PERMISSION_PUT = defineQuestion({
     configure: pattern('the names that the user may declare and delete'),
     write: pattern('the names that the user may publish to'),
     read: pattern('the names that the user may consume from'),
+    expected,
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/permissions/{vhost}/{user}' },
@@ -202,7 +208,7 @@ export const PERMISSION_PUT = defineQuestion({
   tenantScope: 'none',
   isAudited: true,
 });
-export type Patterns = Omit<AskOf<typeof PERMISSION_PUT>, 'vhost' | 'user'>;
+export type Patterns = Omit<AskOf<typeof PERMISSION_PUT>, 'vhost' | 'user' | 'expected'>;
 
 export const PERMISSION_DELETE = defineQuestion({
   name: 'amqp-permission-delete',
@@ -239,6 +245,7 @@ export const TOPIC_PERMISSION_PUT = defineQuestion({
     exchange: z.string().max(255).describe('Name of the exchange'),
     write: pattern('the routing keys of publishes; it may have {username}, {vhost} and {client_id}'),
     read: pattern('the routing keys of bindings; it may have the same variables'),
+    expected,
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/topic-permissions/{vhost}/{user}' },

@@ -29,5 +29,9 @@ export function tableAsk(description: string): Defaulted<JsonTable> {
 
 export const inVhostFields = { tenant: z.string(), vhost: z.string() };
 
-export const DECLARED = openObject({ text: z.string(), isNew: z.boolean() });
+export const DECLARED = openObject({
+  text: z.string(),
+  isNew: z.boolean(),
+  hasWarning: z.boolean().optional().describe('The text ends with a warning'),
+});
 export type Declared = Infer<typeof DECLARED>;

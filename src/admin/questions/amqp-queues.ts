@@ -63,7 +63,7 @@ export const AMQP_QUEUE_SHOW = defineQuestion({
   name: 'amqp-queue-show',
   summary: 'Shows one AMQP queue',
   asks: z.strictObject(queueAsk),
-  answers: queueRow,
+  answers: queueRow.extend({ stream: z.string().optional().describe('The stream, which is a Kafka topic, of a queue of the type stream') }),
   http: { method: 'GET', path: '/amqp/queues/{name}' },
   role: 'viewer',
   tenantScope: 'own',

@@ -82,6 +82,21 @@ export const AMQP_EXCHANGE_DELETE = defineQuestion({
   isAudited: true,
 });
 
+export const AMQP_EXCHANGE_DEPENDENTS = defineQuestion({
+  name: 'amqp-exchange-dependents',
+  summary: 'Shows the queues and exchanges that need an exchange without being bound to it',
+  asks: z.strictObject(exchangeAsk),
+  answers: openObject({
+    queues: z.array(z.string()).describe('The first 20 queues that have it as their dead-letter exchange'),
+    exchanges: z.array(z.string()).describe('The first 20 exchanges that have it as their alternate exchange'),
+    total: z.int().describe('Number of all such queues and exchanges'),
+  }),
+  http: { method: 'GET', path: '/amqp/exchanges/{name}/dependents' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
+});
+
 const kind = z.enum(['queue', 'exchange']);
 const kindAsk = kind.default('queue').describe('Whether the destination is a queue or an exchange');
 const bindingAsk = {
@@ -203,6 +218,9 @@ export const AMQP_POLICY_PUT = defineQuestion({
     definition: z.record(z.string(), z.unknown()).describe('Keys such as max-length, message-ttl and dead-letter-exchange'),
     applyTo: APPLY_TO.default('all').describe('What it applies to'),
     priority: z.int().default(0).describe('Of several matching policies, the one with the highest priority applies'),
+    expected: TABLE.nullable()
+      .optional()
+      .describe('Fail unless the policy still has these values of the fields above; null: fail if it exists'),
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/policies/{name}' },

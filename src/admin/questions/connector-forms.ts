@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Infer, InferFields } from '../../settings/infer.js';
-import { nodeField, openObject, pageAsk, tenantAsk } from './question.js';
+import { nodeField, openObject, pageAsk, revisionField, tenantAsk } from './question.js';
 import { DECODED_FIELD } from './stream-records.js';
 
 /* The forms that the questions about sinks, sources, rules and secrets share. No answer contains the value of a secret. */
@@ -89,6 +89,7 @@ export const CONNECTOR_DETAILS = CONNECTOR_ROW.extend({
   fromMs: z.number().describe('A sink begins with the records stored from this time on; 0: with the oldest record'),
   untilMs: z.number().nullable().describe('A sink leaves out records from this time on; null: it never ends'),
   partitions: PARTITIONS,
+  revision: revisionField,
 });
 export type ConnectorDetails = Infer<typeof CONNECTOR_DETAILS>;
 

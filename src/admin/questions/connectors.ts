@@ -15,7 +15,7 @@ import {
   TENANT_LIST_ASK,
   TYPE_ROW,
 } from './connector-forms.js';
-import { type AskOf, DONE, defineQuestion, type HttpPlace, pageAsk, pageOf } from './question.js';
+import { type AskOf, DONE, defineQuestion, expectedAsk, type HttpPlace, pageAsk, pageOf } from './question.js';
 import { secret } from './secret-fields.js';
 
 /* Sinks and sources have the same questions. */
@@ -103,7 +103,7 @@ function questionsOf<Kind extends ConnectorKind>(kind: Kind) {
     }),
     update: defineQuestion({
       ...head('update', 'PUT', '/{name}', `Changes a ${kind} and keeps its position`),
-      asks: form({ ...TARGET, shouldTest }, INPUT),
+      asks: form({ ...TARGET, shouldTest, expected: expectedAsk }, INPUT),
       answers: CONNECTOR_SAVED,
       role: 'admin',
       tenantScope: 'own',

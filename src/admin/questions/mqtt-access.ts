@@ -15,6 +15,12 @@ const comment = z.string().max(1024).default('').describe('Free-text comment');
 /** Ten years. */
 const KEEP_OLD_MS_MAX = 3650 * 24 * 3600 * 1000;
 
+/** Topic filters that one request grants for each action. */
+const GRANTED_FILTERS_MAX = 100;
+
+const grantedFilters = z.array(z.string().min(1).max(4096)).max(GRANTED_FILTERS_MAX).default([]);
+const allowRest = z.boolean().default(false).describe('With the first rule of its kind, also add rules that keep everything else open');
+
 const hasSecretKey = z.boolean().optional().describe('True if RocketMQ clients can log in as this user');
 
 const userRow = openObject({
@@ -70,6 +76,10 @@ export const USER_PUT = defineQuestion({
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     roles: z.array(name).max(USER_ROLES_MAX).optional().describe('All roles of the user, which access rules can name; absent: unchanged'),
+    grant: z
+      .strictObject({ publish: grantedFilters, subscribe: grantedFilters, allowRest })
+      .optional()
+      .describe('Topic filters to allow the user, each by a new access rule. The user and the rules are saved together, or not at all'),
     when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),
     isConfined: z.boolean().optional().describe('Fail if the user has tags or permissions that reach other tenants'),
     expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
@@ -124,6 +134,35 @@ export const USER_DELETE = users.delete;
 
 export type AclRule = StoredAclRule;
 
+const ruleFields = {
+  tenant: tenantAsk,
+  name,
+  order: z.int().min(0).default(100).describe('Rules are evaluated by ascending order, then by name'),
+  permission: z.enum(['allow', 'deny']),
+  principal: z
+    .strictObject({
+      kind: z.enum(['user', 'client', 'address', 'any', 'role']),
+      value: z.string().max(255).default('').describe('User name, role, client id, address or network; empty for `any`'),
+    })
+    .default({ kind: 'any', value: '' })
+    .describe('Clients to which the rule applies; an address may be a network in CIDR notation'),
+  actions: z
+    .array(z.enum(ACCESS_ACTION_WORDS))
+    .min(1)
+    .default(['publish', 'subscribe'])
+    .describe('Actions, all for the same kind of resource: topics, streams, consumer groups or transactional ids'),
+  filter: z
+    .string()
+    .min(1)
+    .max(65_535)
+    .describe('Topic filter; for other resources a name or a prefix (`a-*`). ${clientid} and ${username} are replaced for each client'),
+  qos: z.array(z.int().min(0).max(2)).max(3).default([]).describe('QoS levels to which the rule applies; empty: all'),
+  retain: z
+    .enum(['any', 'retained', 'plain'])
+    .default('any')
+    .describe('Whether the rule applies to publishes with the retain flag, without it, or both'),
+};
+
 export const ACL_RULES = resourceQuestions({
   noun: 'acl-rule',
   changedBy: { role: 'admin', tenantScope: 'own' },
@@ -131,35 +170,19 @@ export const ACL_RULES = resourceQuestions({
   path: '/acl-rules',
   keyPath: '/{name}',
   order: 'by tenant, in evaluation order',
-  value: {
-    tenant: tenantAsk,
-    name,
-    order: z.int().min(0).default(100).describe('Rules are evaluated by ascending order, then by name'),
-    permission: z.enum(['allow', 'deny']),
-    principal: z
-      .strictObject({
-        kind: z.enum(['user', 'client', 'address', 'any', 'role']),
-        value: z.string().max(255).default('').describe('User name, role, client id, address or network; empty for `any`'),
-      })
-      .default({ kind: 'any', value: '' })
-      .describe('Clients to which the rule applies; an address may be a network in CIDR notation'),
-    actions: z
-      .array(z.enum(ACCESS_ACTION_WORDS))
-      .min(1)
-      .default(['publish', 'subscribe'])
-      .describe('Actions, all for the same kind of resource: topics, streams, consumer groups or transactional ids'),
-    filter: z
-      .string()
-      .min(1)
-      .max(65_535)
-      .describe('Topic filter; for other resources a name or a prefix (`a-*`). ${clientid} and ${username} are replaced for each client'),
-    qos: z.array(z.int().min(0).max(2)).max(3).default([]).describe('QoS levels to which the rule applies; empty: all'),
-    retain: z
-      .enum(['any', 'retained', 'plain'])
-      .default('any')
-      .describe('Whether the rule applies to publishes with the retain flag, without it, or both'),
-  },
+  value: ruleFields,
   key: { tenant: tenantAsk, name },
+});
+
+export const ACL_RULE_CREATE = defineQuestion({
+  name: 'acl-rule-create',
+  summary: 'Creates an access rule, unless its name is taken',
+  asks: z.strictObject({ ...ruleFields, allowRest }),
+  answers: DONE,
+  http: { method: 'POST', path: '/acl-rules' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export type Ban = StoredBan;

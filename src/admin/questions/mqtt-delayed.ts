@@ -1,10 +1,9 @@
 import * as z from 'zod';
-import type { DelayedFacts } from '../../broker/operator/ports.js';
+import type { InferFields } from '../../settings/infer.js';
+import { PAYLOAD } from './mqtt-retained.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, silentField, tenantAsk } from './question.js';
 
 /* Messages that wait to be published. */
-
-export type DelayedRow = DelayedFacts;
 
 const delayedRow = {
   id: z.string(),
@@ -16,7 +15,9 @@ const delayedRow = {
   bytes: z.int(),
   receivedAtMs: z.number().describe('When the message arrived, in milliseconds since the epoch'),
   dueAtMs: z.number(),
+  payload: PAYLOAD.optional().describe('The first KiB of the payload, as text or base64'),
 };
+export type DelayedRow = InferFields<typeof delayedRow>;
 
 export const DELAYED_LIST = defineQuestion({
   name: 'mqtt-delayed-list',
@@ -37,11 +38,14 @@ export type DelayedListAsk = AskOf<typeof DELAYED_LIST>;
 export const DELAYED_CANCEL = defineQuestion({
   name: 'mqtt-delayed-cancel',
   summary: 'Cancels a delayed message',
-  asks: z.strictObject({ id: z.string().min(1).max(64).describe('Id of the message, from `mqtt delayed list`') }),
+  asks: z.strictObject({
+    id: z.string().min(1).max(64).describe('Id of the message, from `mqtt delayed list`'),
+    tenant: z.string().min(1).max(255).optional().describe('Only a message of this tenant'),
+  }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/delayed/{id}' },
   role: 'operator',
-  tenantScope: 'none',
+  tenantScope: 'own',
   isAudited: true,
 });
 

@@ -65,7 +65,9 @@ export const RETAINED_SHOW = defineQuestion({
 export const RETAINED_DELETE = defineQuestion({
   name: 'mqtt-retained-delete',
   summary: 'Deletes the retained message of a topic',
-  asks: retainedAsk,
+  asks: retainedAsk.extend({
+    receivedAtMs: z.number().optional().describe('Fail unless the message is the one that arrived at this time'),
+  }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/retained/{topic}' },
   role: 'operator',

@@ -47,7 +47,7 @@ export type TraceStartAsk = AskOf<typeof TRACE_START>;
 const traceListRow = openObject({
   name: z.string(),
   isRunning: z.boolean(),
-  of: z.string().describe('What is traced, such as `client sensor-*`; empty once the trace has ended'),
+  of: z.string().describe('What is traced, such as `client sensor-*`'),
   bytes: z.number(),
   changedAtMs: z.number(),
   endsAtMs: z.number().nullable().describe('When the trace will end; null once it has ended'),

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { OperatorRole } from '../../metadata/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
-import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
+import { type AskOf, DONE, defineQuestion, expectedAsk, openObject, pageAsk, pageOf } from './question.js';
 import { secret } from './secret-fields.js';
 
 /* Who may sign in to the HTTP API, and the tokens of programs. */
@@ -57,6 +57,7 @@ export const OPERATOR_CHANGE = defineQuestion({
     role: role.optional(),
     tenant: tenant.optional(),
     comment: z.string().max(1024).optional().describe('Free-text comment'),
+    expected: expectedAsk,
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/operators/{name}' },

@@ -127,6 +127,9 @@ export function countedPageOf<Row>(row: z.ZodType<Row>): z.ZodType<CountedPage<R
 export const DONE = openObject({ text: z.string().describe('A sentence that says what was changed') });
 export type Done = Infer<typeof DONE>;
 
+export const revisionField = z.int().optional().describe('Rises with each change; pass it as `expected` to detect a concurrent one');
+export const expectedAsk = z.int().min(1).optional().describe('Fail unless the object still has this revision');
+
 export const tenantAsk = z.string().min(1).max(255).default('default').describe('Tenant');
 
 /** The field `tenant` of a list that matches it as a pattern. Every such list must use this schema: see `takesTenantPattern`. */

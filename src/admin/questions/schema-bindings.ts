@@ -16,6 +16,7 @@ export const SCHEMA_BIND = defineQuestion({
       .enum(SCHEMA_ACTIONS)
       .default(SCHEMA_ACTION_DEFAULT)
       .describe('What happens to an invalid message; divert stores it in invalid.STREAM'),
+    keepOther: z.boolean().optional().describe('Fail if the stream is bound to another subject'),
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{stream}/schema' },
@@ -27,7 +28,11 @@ export const SCHEMA_BIND = defineQuestion({
 export const SCHEMA_UNBIND = defineQuestion({
   name: 'schema-unbind',
   summary: 'Stops checking the messages of a stream',
-  asks: z.strictObject({ stream, tenant: tenantAsk }),
+  asks: z.strictObject({
+    stream,
+    tenant: tenantAsk,
+    subject: z.string().min(1).max(255).optional().describe('Fail if the stream is bound to another subject than this'),
+  }),
   answers: DONE,
   http: { method: 'DELETE', path: '/streams/{stream}/schema' },
   role: 'admin',

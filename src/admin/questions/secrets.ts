@@ -55,9 +55,14 @@ export const SECRET_SET = defineQuestion({
     name: SECRET_NAME.describe('Name'),
     value: secret(z.string().min(1).max(65_536).describe('The secret; it is never shown again')),
     url: secret(
-      z.string().max(8192).default('').describe('URL of the only server that may get it; by default that of its first connector'),
+      z
+        .string()
+        .max(8192)
+        .default('')
+        .describe('URL of the only server that may get it; by default the one it has, or that of its first connector'),
       shownPartOfUrl,
     ),
+    createOnly: z.boolean().optional().describe('Fail if the secret exists'),
     isConfined: CONFINED_ASK,
   }),
   answers: DONE,

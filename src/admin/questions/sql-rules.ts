@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { EXCERPT, FINDINGS, NAME_ASK, ORIGIN, TENANT_LIST_ASK } from './connector-forms.js';
-import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, expectedAsk, openObject, pageOf, revisionField, tenantAsk } from './question.js';
 
 /* Named rules in SQL, which sinks use, and their dry run. */
 
@@ -35,7 +35,7 @@ export const RULE_SHOW = defineQuestion({
   name: 'rule-show',
   summary: 'Shows an SQL rule',
   asks: z.strictObject(NAME_ASK),
-  answers: ROW,
+  answers: ROW.extend({ revision: revisionField }),
   http: { method: 'GET', path: '/rules/{name}' },
   role: 'viewer',
   tenantScope: 'own',
@@ -58,6 +58,7 @@ export const RULE_UPDATE = defineQuestion({
   name: 'rule-update',
   summary: 'Changes an SQL rule for all sinks that use it',
   ...SAVING,
+  asks: SAVING.asks.extend({ expected: expectedAsk }),
   http: { method: 'PUT', path: '/rules/{name}' },
   role: 'admin',
   tenantScope: 'own',

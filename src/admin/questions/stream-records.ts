@@ -90,6 +90,7 @@ export const STREAM_RECORDS = defineQuestion({
     items: z.array(recordRow).describe('Records by time. A limit on time or size may leave the page short or empty; continue with `next`'),
     next: z.string().describe('The `after` value for newer records; never null, because more may arrive'),
     previous: z.string().nullable().describe('The `before` value for older records; null if there are none'),
+    position: z.int().describe('Sum of the offsets at `next`; two positions differ by the records between them'),
     scanned: z.int().describe('Number of records that were examined'),
     isEnd: z.boolean().describe('There are no newer records at present, or none before `until`'),
     decodesAll: z

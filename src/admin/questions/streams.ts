@@ -9,9 +9,11 @@ import {
   type AskOf,
   countedPageOf,
   defineQuestion,
+  expectedAsk,
   nodeField,
   openObject,
   pageAsk,
+  revisionField,
   silentField,
   tenantAsk,
 } from './question.js';
@@ -99,6 +101,7 @@ const changed = openObject({
   text: z.string().describe('A sentence that says what was changed'),
   definition: STREAM_DEFINITION.describe('The stored definition; after a deletion, the last one'),
   warnings: warnings.describe('Filters that are now hidden by another stream, and topics that have moved to weaker storage'),
+  revision: revisionField,
 });
 export type StreamChanged = Infer<typeof changed>;
 
@@ -122,6 +125,7 @@ export const STREAM_SHOW = defineQuestion({
     transactions: z.array(TRANSACTION_ROW).describe('The ten oldest open transactions with records in the stream'),
     warnings: warnings.describe('Filters that the stream hides, and filters of the stream that are hidden'),
     deletionWarnings: warnings.describe('The warnings that deleting the stream would give'),
+    revision: revisionField,
     silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}' },
@@ -160,15 +164,18 @@ export const STREAM_CREATE = defineQuestion({
   streamField: 'name',
 });
 
+type Expecting = InferFields<{ expected: typeof expectedAsk }>;
+
 const changeAsk: z.ZodType<unknown> = z.strictObject({
   ...streamAsk,
+  expected: expectedAsk,
   ...formsOf({ partitions, filters, ...others }, (field) => z.optional(withoutDefault(field))),
 });
 
 export const STREAM_CHANGE = defineQuestion({
   name: 'stream-change',
   summary: 'Changes the given settings of a stream and keeps the others',
-  asks: changeAsk as z.ZodType<StreamChanges & StreamAsk, Omit<StreamInput, 'storage'>>,
+  asks: changeAsk as z.ZodType<StreamChanges & StreamAsk & Expecting, Omit<StreamInput, 'storage'> & Expecting>,
   answers: changed,
   http: { method: 'PUT', path: '/streams/{name}' },
   role: 'admin',

@@ -15,6 +15,8 @@ const PIECE_RECORDS = 200;
 /** A count of all delayed messages spends at most this time on each store, and names this many destinations of it. */
 const COUNT_MS_MAX = 500;
 const DESTINATIONS_MAX = 1000;
+/** Bytes of each payload in a list. */
+const PAYLOAD_BYTES_MAX = 1024;
 
 export interface DelayedMatch {
   readonly tenant: string;
@@ -82,9 +84,22 @@ async function sumDelayed(
   return { sums: [...sums.values()], isCut };
 }
 
-/** @returns whether it was waiting here; it is gone for good. */
-async function cancelDelayed(context: ShardContext, { id }: { readonly id: string }): Promise<boolean> {
-  return await cancel(context, id);
+/** With a tenant, a message of any other tenant stays. @returns whether it was waiting here; it is gone for good. */
+async function cancelDelayed(context: ShardContext, ask: { readonly id: string; readonly tenant?: string | undefined }): Promise<boolean> {
+  const { id, tenant } = ask;
+  const isWanted = tenant === undefined || unlessBusy(() => isOfTenant(context, id, tenant), 'busy');
+  if (isWanted === 'busy') return await new Promise((resolve) => readLater(context, () => resolve(cancelDelayed(context, ask))));
+  return isWanted && (await cancel(context, id));
+}
+
+/** @throws StoreError busy. */
+function isOfTenant({ delayed, tenants, nowMs }: ShardContext, id: string, tenant: string): boolean {
+  let isOwn = false;
+  delayed.read(id, (batch) => {
+    const message = messageOf(batch, nowMs);
+    isOwn = message?.tenant === tenant && tenants.owns(tenant, message.tenantNumber);
+  });
+  return isOwn;
 }
 
 /** @returns how many were cancelled; they are gone for good. */
@@ -168,7 +183,8 @@ function factsOf(context: ShardContext, match: DelayedMatch, id: string, dueAtMs
   if (!matchesFilter(match.filter, topic)) return null;
   const { tenant, publisher, qos, retain, receivedAtMs } = message;
   const bytes = Math.max(0, batch.valueLength);
-  return { id, tenant, topic, publisher, qos, isRetained: retain === 1, bytes, receivedAtMs, dueAtMs };
+  const payload = new Uint8Array(batch.recordsBytes.subarray(batch.valueOffset, batch.valueOffset + Math.min(bytes, PAYLOAD_BYTES_MAX)));
+  return { id, tenant, topic, publisher, qos, isRetained: retain === 1, bytes, receivedAtMs, dueAtMs, payload };
 }
 
 export const DELAYED_QUERIES = [

@@ -97,6 +97,8 @@ export interface DelayedFacts {
   /** Milliseconds since the epoch. */
   readonly receivedAtMs: number;
   readonly dueAtMs: number;
+  /** The beginning of the payload. Nodes of 0.11 do not send it. */
+  readonly payload?: Uint8Array;
 }
 
 /* Clients of all protocols. */

@@ -61,11 +61,14 @@ async function showRetained(
 }
 
 /** @returns how many of the topics this shard had a message of; they are gone for good. */
-async function deleteRetained(context: ShardContext, { filter }: { readonly filter: string }): Promise<number> {
+async function deleteRetained(
+  context: ShardContext,
+  { filter, receivedAtMs }: { readonly filter: string; readonly receivedAtMs?: number | undefined },
+): Promise<number> {
   let deleted = 0;
   const outcomes: Promise<void>[] = [];
   const deleteAll = (messages: readonly StoredMessage[]): void => {
-    for (const { topic } of messages)
+    for (const { topic } of messages.filter((message) => receivedAtMs === undefined || message.receivedAtMs === receivedAtMs))
       outcomes.push(
         new Promise((resolve) =>
           retainDirectly(context, { topic, message: null, orderUs: context.arrivals.next(), isBestEffort: false }, (status) => {

@@ -6,7 +6,7 @@ export function schemesOf(...names: readonly string[]): string[] {
 
 export function originOf(url: URL, plainPort: number, securePort = 443): string {
   if (url.hostname === '') throw new Error('The URL has no host.');
-  if (url.search !== '' || url.hash !== '') throw new Error('The URL must not have a query or a fragment. Give options with --option.');
+  if (url.search !== '' || url.hash !== '') throw new Error('The URL must not have a query or a fragment. Give options separately.');
   const isSecure = url.protocol.endsWith('+https:');
   return `${isSecure ? 'https' : 'http'}://${url.hostname}:${url.port || (isSecure ? securePort : plainPort)}`;
 }

@@ -1,8 +1,9 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
+import { ACL_RULE_CREATE, ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
 import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
 import { RULE_DELETE_TEST, RULE_PUT_TEST } from '../../../admin/questions/rule-tests.js';
 import { ACCESS_ACTION_WORDS, isAccessAction } from '../../../base/access-actions.js';
+import { printable } from '../columns.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
@@ -94,6 +95,14 @@ export const ACL: VerbGroup = {
           await allowTheRest(call, rule, flags.yes === true);
         return await tellDone(call, ACL_RULES.put, { ...rule, expected: null });
       },
+    }),
+    questionVerb('acl create', ACL_RULE_CREATE, {
+      examples: [
+        "acl create no-commands deny 'cmd/#' --allow-rest",
+        `acl create ann-reads allow 'site/#' --principal '{"kind": "user", "value": "ann"}' --actions subscribe`,
+        "acl create own-topics allow 'devices/${clientid}/#' --tenant acme -o json",
+      ],
+      text: ({ text }) => `${printable(text)}\n`,
     }),
     ACL_TEST,
     verb<TenantFlag & YesFlag & DryRunFlag>({

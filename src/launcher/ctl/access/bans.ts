@@ -15,6 +15,7 @@ interface AddFlags extends TenantFlag {
   readonly for?: TypedAmount;
   readonly until?: number;
   readonly reason: string;
+  readonly createOnly?: boolean;
 }
 
 export const BAN_VERBS: VerbGroup = {
@@ -34,6 +35,7 @@ export const BAN_VERBS: VerbGroup = {
         new Option('--for <duration>', 'length of the ban (10m, 7d); default: permanent').argParser(amountLike('10m', BAN_TIME)),
         new Option('--until <time>', 'end of the ban (2026-05-01T12:00:00Z)').argParser(timeMs).conflicts('for'),
         new Option('--reason <text>', 'reason for the ban, shown to operators').default(''),
+        new Option('--create-only', 'fail if the ban exists, instead of replacing it'),
       ],
       examples: [
         'ban add client sensor-17 --for 10m --reason "floods"',
@@ -46,8 +48,9 @@ export const BAN_VERBS: VerbGroup = {
         const untilMs = flags.until ?? (flags.for === undefined ? 0 : Date.now() + flags.for.amount);
         if (flags.for !== undefined && flags.for.warning !== '') call.terminal.err(`--for ${flags.for.warning}\n`);
         const reason = flags.reason;
+        const expected = flags.createOnly === true ? 0 : null;
         return tellDone(call, BANS.put, {
-          ...{ tenant: flags.tenant, kind: isKind(kind) ? kind : 'client', value, untilMs, reason, by: 'robust-ctl', expected: null },
+          ...{ tenant: flags.tenant, kind: isKind(kind) ? kind : 'client', value, untilMs, reason, by: 'robust-ctl', expected },
         });
       },
     }),

@@ -94,7 +94,10 @@ export const TENANT_VERBS: VerbGroup = {
       summary: 'Delete an empty tenant, or with --with-everything a tenant and all its data',
       args: ['<name>'],
       options: [
-        new Option('--with-everything', 'also delete its streams, consumer groups, users, rules, sessions and retained messages'),
+        new Option(
+          '--with-everything',
+          'also delete its streams, consumer groups, users, rules, operators, tokens, sessions and retained messages',
+        ),
         yes(),
       ],
       examples: ['tenant delete acme', 'tenant delete acme --with-everything', 'tenant delete acme --yes -o json'],

@@ -21,6 +21,7 @@ import {
   AMQP_BINDING_REMOVE,
   AMQP_EXCHANGE_DECLARE,
   AMQP_EXCHANGE_DELETE,
+  AMQP_EXCHANGE_DEPENDENTS,
   AMQP_EXCHANGE_LIST,
   AMQP_EXCHANGE_SHOW,
   AMQP_POLICY_DELETE,
@@ -123,6 +124,7 @@ const EXCHANGES: VerbGroup = {
       ],
       text: sentence,
     }),
+    questionVerb('amqp exchange dependents', AMQP_EXCHANGE_DEPENDENTS, { flags: IN_VHOST }),
     questionVerb('amqp exchange delete', AMQP_EXCHANGE_DELETE, { flags: ACTING, text: sentence }),
   ],
 };

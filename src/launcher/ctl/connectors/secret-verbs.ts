@@ -16,7 +16,7 @@ const SET_VERB = verb<TenantFlag & { readonly file?: string; readonly for: strin
   args: ['<name>'],
   options: [
     new Option('--file <file>', 'file with the value; line ends at its end are dropped'),
-    new Option('--for <url>', 'the only server that may get it; default: that of the first connector that uses it').default(''),
+    new Option('--for <url>', 'the only server that may get it; default: the one it has, or that of its first connector').default(''),
     tenant(),
   ],
   examples: ['secret set db', 'secret set db --file password.txt', 'secret set db --for postgresql://localhost:5432'],

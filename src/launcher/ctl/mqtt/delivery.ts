@@ -93,7 +93,16 @@ export const DELAYED: VerbGroup = {
     questionVerb('mqtt delayed list', DELAYED_LIST, {
       args: ['filter'],
       examples: ['mqtt delayed list', "mqtt delayed list 'site/+/command'", 'mqtt delayed list -o json --limit 1000'],
-      columns: ['id', 'dueAtMs', 'topic', 'qos', 'bytes', ['CLIENT', 'publisher'], 'receivedAtMs'],
+      columns: [
+        'id',
+        'dueAtMs',
+        'topic',
+        'qos',
+        'bytes',
+        ['CLIENT', 'publisher'],
+        'receivedAtMs',
+        ['PAYLOAD', ({ payload = '-' }) => (typeof payload === 'string' ? payload : `base64 ${payload.base64}`).slice(0, 60)],
+      ],
     }),
     questionVerb('mqtt delayed cancel', DELAYED_CANCEL, {
       confirm: ({ id }) => `Cancel the delayed message ${id}?`,

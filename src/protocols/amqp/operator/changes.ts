@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Vhost } from '../access/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { Client, Done, QueueFacts } from '../model/ports.js';
@@ -5,7 +6,7 @@ import type { BindingSpec } from '../topology/ports.js';
 import { tablesEqual } from '../wire/tables.js';
 import { shortText, tableOfJson } from './json-fields.js';
 import { scan } from './pages.js';
-import type { Acting, Binding, ExchangeDeclaration, Named, Policy, QueueDeclaration, Unbinding } from './ports.js';
+import type { Acting, Binding, ExchangeDeclaration, JsonTable, Named, Policy, QueueDeclaration, Unbinding } from './ports.js';
 import { inModel, missing, type OperatorSite, vhostOf, withClient } from './site.js';
 import { propertiesKeyOf } from './topology-rows.js';
 
@@ -98,13 +99,16 @@ async function unbind(site: OperatorSite, ask: Unbinding): Promise<null> {
 }
 
 /** @returns whether the policy is new. */
-async function putPolicy(site: OperatorSite, ask: Named & Policy): Promise<boolean> {
-  const { name, isOperator, pattern, applyTo, priority, definition } = ask;
+async function putPolicy(site: OperatorSite, ask: Named & Policy & { readonly expected?: JsonTable | null | undefined }): Promise<boolean> {
+  const { name, isOperator, pattern, applyTo, priority, definition, expected } = ask;
   const vhost = vhostOf(site, ask.tenant);
-  const isNew = ![...site.topology.view(vhost.id).policies()].some((known) => known.name === name && known.isOperator === isOperator);
+  const known = [...site.topology.view(vhost.id).policies()].find((other) => other.name === name && other.isOperator === isOperator);
+  if (expected === null && known !== undefined) throw new Refusal('PRECONDITION_FAILED', `policy '${name}' already exists`);
+  if (Object.entries(expected ?? {}).some(([field, value]) => known === undefined || !isDeepStrictEqual(Reflect.get(known, field), value)))
+    throw new Refusal('PRECONDITION_FAILED', `policy '${name}' has been changed since it was read`);
   const policy = { name, isOperator, pattern, applyTo, priority, definition };
   await inModel(site, (done) => site.topology.change(vhost, { kind: 'put-policy', policy }, done));
-  return isNew;
+  return known === undefined;
 }
 
 async function deletePolicy(site: OperatorSite, { tenant, name, isOperator }: Named & { readonly isOperator: boolean }): Promise<null> {

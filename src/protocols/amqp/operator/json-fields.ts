@@ -23,29 +23,30 @@ const TEXT_PROPERTIES = {
   cluster_id: 'clusterId',
 } as const;
 
-export function jsonOfTable(table: FieldTable): JsonTable {
+/** @param isExact writes integers that a JSON number would round as decimal text. Such a table cannot be converted back. */
+export function jsonOfTable(table: FieldTable, isExact = false): JsonTable {
   const fields = new Map<string, unknown>();
-  for (const [name, value] of table) if (!fields.has(name)) fields.set(name, jsonOfField(value));
+  for (const [name, value] of table) if (!fields.has(name)) fields.set(name, jsonOfField(value, isExact));
   return Object.fromEntries(fields);
 }
 
-function jsonOfField(field: FieldValue): unknown {
+function jsonOfField(field: FieldValue, isExact: boolean): unknown {
   switch (field.type) {
     case 'S':
     case 'x':
       return isUtf8(field.value) ? asBuffer(field.value).toString() : `Not UTF-8, base64 is: ${asBuffer(field.value).toString('base64')}`;
     case 'l':
     case 'T':
-      return Number(field.value);
+      return isExact && !Number.isSafeInteger(Number(field.value)) ? String(field.value) : Number(field.value);
     case 'f':
     case 'd':
       return Number.isFinite(field.value) ? field.value : String(field.value);
     case 'D':
       return field.value.digits / 10 ** field.value.scale;
     case 'A':
-      return field.value.map(jsonOfField);
+      return field.value.map((item) => jsonOfField(item, isExact));
     case 'F':
-      return jsonOfTable(field.value);
+      return jsonOfTable(field.value, isExact);
     default:
       return field.value;
   }
@@ -76,7 +77,7 @@ export function jsonOfProperties(properties: Properties): JsonTable {
     ['delivery_mode', deliveryMode],
     ['priority', priority],
     ['timestamp', timestamp === undefined ? undefined : Number(timestamp)],
-    ['headers', headers === undefined ? undefined : jsonOfTable(headers)],
+    ['headers', headers === undefined ? undefined : jsonOfTable(headers, true)],
   ];
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }

@@ -3,14 +3,17 @@ import { matchesGlob } from '../../../base/glob.js';
 import type { Vhost } from '../access/ports.js';
 import type { ExchangeTraffic } from '../topology/exchange-meter.js';
 import type { BindingSpec, ExchangeEntry, VhostView } from '../topology/ports.js';
+import { textIn } from '../topology/values.js';
 import { encodeTable } from '../wire/tables.js';
 import { encodeText } from '../wire/text.js';
 import { jsonOfTable } from './json-fields.js';
-import { firstPage, keyOf } from './pages.js';
+import { firstPage, keyOf, scan } from './pages.js';
 import type { BindingFilter, BindingRow, ExchangeRow, KeyedRows, ListAsk, Named, PolicyRow } from './ports.js';
 import { inVhost, missing, type OperatorSite, vhostOf, vhostsOf } from './site.js';
 
 /* Lists of exchanges, bindings and policies, from this shard's copy of the topology. */
+
+const DEPENDENTS_MAX = 20;
 
 function* ofVhosts<Item>(site: OperatorSite, tenant: string, itemsOf: (view: VhostView) => Iterable<Item>): Iterable<[Vhost, Item]> {
   for (const vhost of vhostsOf(site, tenant)) for (const item of itemsOf(site.topology.view(vhost.id))) yield [vhost, item];
@@ -31,6 +34,29 @@ function showExchange(site: OperatorSite, { tenant, name }: Named): ExchangeRow 
   const exchange = site.topology.view(vhost.id).exchange(name);
   if (exchange === undefined) throw missing('exchange', name, vhost);
   return exchangeRow(vhost, exchange);
+}
+
+/** Finds those that name an exchange in their arguments or policy. An argument overrides the policy. */
+async function findDependents(
+  site: OperatorSite,
+  { tenant, name }: Named,
+): Promise<{ readonly queues: readonly string[]; readonly exchanges: readonly string[]; readonly total: number }> {
+  const view = site.topology.view(vhostOf(site, tenant).id);
+  const found = { queues: [] as string[], exchanges: [] as string[], total: 0 };
+  const note = (names: string[], dependent: string, target: unknown): void => {
+    if (target !== name) return;
+    found.total += 1;
+    if (names.length < DEPENDENTS_MAX) names.push(dependent);
+  };
+  await scan(site, view.queues(), (queue) =>
+    note(found.queues, queue.name, textIn(queue.arguments, 'x-dead-letter-exchange') ?? queue.effectivePolicy?.['dead-letter-exchange']),
+  );
+  const policies = [...view.policies()].filter(({ isOperator }) => !isOperator);
+  const alternates = new Map(policies.map((policy) => [policy.name, policy.definition['alternate-exchange']]));
+  await scan(site, view.exchanges(), (exchange) =>
+    note(found.exchanges, exchange.name, textIn(exchange.arguments, 'alternate-exchange') ?? alternates.get(exchange.policy ?? '')),
+  );
+  return found;
 }
 
 /** Returns this shard's share of the traffic of each exchange, in the order of the request. */
@@ -109,6 +135,7 @@ function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRows<Polic
 export const TOPOLOGY_QUERIES = [
   { name: 'exchanges', on: 'all', isRepeatable: true, run: listExchanges },
   { name: 'exchange', on: 'all', isRepeatable: true, run: showExchange },
+  { name: 'exchange-dependents', on: 'all', isRepeatable: true, run: findDependents },
   { name: 'exchange-traffic', on: 'all', run: readExchangeTraffic, needsTopology: false },
   { name: 'bindings', on: 'all', isRepeatable: true, run: listBindings },
   { name: 'policies', on: 'all', isRepeatable: true, run: listPolicies },

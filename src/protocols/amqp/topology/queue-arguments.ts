@@ -82,6 +82,10 @@ const ARGUMENTS: ReadonlyMap<string, readonly [types: readonly QueueType[], chec
   ['x-member-placement-tag', [QUORUM, text((tag) => (tag === '' ? 'invalid_member_placement_tag_arg' : null))]],
 ]);
 
+export function isQueueArgument(name: string): boolean {
+  return ARGUMENTS.has(name);
+}
+
 /** @param first these come first, without their `x-`. */
 function argumentsFor(type: QueueType, first: readonly string[] = []): string[] {
   const all = [...ARGUMENTS].filter(([, [types]]) => types.includes(type)).map(([name]) => name);

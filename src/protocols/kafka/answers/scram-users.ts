@@ -1,3 +1,4 @@
+import { faultOfUserName } from '../../../base/access-actions.js';
 import { rolesField } from '../../../base/client-roles.js';
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
 import { withoutSecretKey } from '../../../base/secret-keys.js';
@@ -152,6 +153,8 @@ function commandFor(
 
 function faultOf({ name, iterations, salt, saltedPassword }: Upsertion, bytes: number): string | null {
   if (name === '') return 'the user name must not be empty';
+  const fault = faultOfUserName(name);
+  if (fault !== null) return fault;
   if (iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX) return `iterations must be from ${ITERATIONS_MIN} to ${ITERATIONS_MAX}`;
   return salt.length > 0 && saltedPassword.length === bytes ? null : 'the salt or the salted password is invalid for this mechanism';
 }

@@ -54,6 +54,8 @@ export interface AnsweringNode {
   readonly authCaughtUp?: () => Promise<boolean>;
   /** Whether the catalogue is one that the node has given up to join a cluster. */
   readonly isJoining?: () => boolean;
+  /** Gets the audited requests that other nodes have carried out. Absent on a node that has only the role meta. */
+  readonly onSharedRequests?: AskedNode['onSharedRequests'];
   readonly log?: Logger;
   about(): AboutNode;
   propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
@@ -92,6 +94,7 @@ export class NodeAnswers {
       storage: node.storage ?? null,
       connectors: node.connectors ?? null,
       backups: node.backups,
+      onSharedRequests: node.onSharedRequests,
       clock: node.clock,
       catalogue: node.reader,
       shardOfGroup: (group) => shards.ownerOf(group),
@@ -112,7 +115,7 @@ export class NodeAnswers {
         read: (stream, from, look) => this.#read(stream, from, look),
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
         create: (stream, tenant) => this.#changed(() => node.catalogue.create(stream, tenant)),
-        change: (name, changes, tenant) => this.#alter(name, changes, tenant),
+        change: (name, changes, tenant, expected) => this.#alter(name, changes, tenant, expected),
         delete: (name, tenant) => this.#changed(() => node.catalogue.delete(name, tenant)),
       },
       sessions: {
@@ -197,10 +200,10 @@ export class NodeAnswers {
     return { definition, partitions, silent };
   }
 
-  async #alter(name: string, changes: StreamChanges, tenant: string | undefined): Promise<ChangedStream> {
+  async #alter(name: string, changes: StreamChanges, tenant?: string, expected?: number): Promise<ChangedStream> {
     const { catalogue } = this.#node;
     const bytesBefore = catalogue.find(name, tenant)?.settings.retention.bytes ?? 0;
-    const changed = await this.#changed(() => catalogue.alter(name, changes, tenant));
+    const changed = await this.#changed(() => catalogue.alter(name, changes, tenant, expected));
     if (changes.retention_bytes !== undefined || bytesBefore === 0 || changed.definition.settings.retention.bytes > 0) return changed;
     const ended = `the default size limit of ${formatSize(bytesBefore)} per partition no longer applies; check that the disk is large enough`;
     return { ...changed, warnings: [...changed.warnings, ended] };

@@ -26,7 +26,8 @@ export interface ChangedStream extends Silent {
 /** The streams of all tenants, and their records. An absent tenant is the default one. */
 export interface NodeStreams {
   create(stream: StreamSettings, tenant?: string): Promise<ChangedStream>;
-  change(name: string, changes: StreamChanges, tenant?: string): Promise<ChangedStream>;
+  /** @param expected the revision that the stream must have. */
+  change(name: string, changes: StreamChanges, tenant?: string, expected?: number): Promise<ChangedStream>;
   delete(name: string, tenant?: string): Promise<ChangedStream>;
   /** All there are. The same list until one changes. */
   readonly all: readonly StreamDefinition[];

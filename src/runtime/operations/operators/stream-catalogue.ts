@@ -5,7 +5,7 @@ import type { StreamDefinition } from '../../../broker/topics/streams/definition
 import { RETAINED } from '../../../broker/topics/streams/definition.js';
 import { faultOfTemplate } from '../../../broker/topics/streams/key-template.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
-import type { Command } from '../../../metadata/catalogue/commands.js';
+import type { Command, Expected } from '../../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
 import { compressionOf, withCompression } from '../../../metadata/catalogue/stream-compression.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../../metadata/catalogue/stream-intake.js';
@@ -106,9 +106,9 @@ export class StreamCatalogue {
     return stream;
   }
 
-  /** Changes only the settings that are given. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
-  alter(name: string, changes: StreamChanges, tenant: string = TENANT_DEFAULT): Promise<StreamDefinition> {
-    return this.inOrder(() => this.#alter(name, changes, tenant));
+  /** Changes only the settings that are given. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029, RMQ-1030. */
+  alter(name: string, changes: StreamChanges, tenant: string = TENANT_DEFAULT, expected: Expected = null): Promise<StreamDefinition> {
+    return this.inOrder(() => this.#alter(name, changes, tenant, expected));
   }
 
   /** Runs a change after those before it, so that it starts from their results and counts their partitions. */
@@ -167,7 +167,7 @@ export class StreamCatalogue {
     }
   }
 
-  async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {
+  async #alter(name: string, changes: StreamChanges, tenant: string, expected: Expected): Promise<StreamDefinition> {
     const stream = this.find(name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
     if (stream.origin === 'settings') throw refusal(name, 'the stream is defined in the settings file; change it there');
@@ -181,7 +181,7 @@ export class StreamCatalogue {
     if (changes.schema_subject !== undefined || changes.schema_message !== undefined) this.#checkSubject(wish);
     await this.#createInvalidStream(wish);
     const named = { hasTime: changes.retention_time !== undefined, hasSize: changes.retention_bytes !== undefined };
-    await this.#change({ kind: 'change-stream', stream: this.withCatchAllSize(stream, wish, named), expected: null }, name);
+    await this.#change({ kind: 'change-stream', stream: this.withCatchAllSize(stream, wish, named), expected }, name);
     return this.find(name, tenant) ?? stream;
   }
 
@@ -232,6 +232,7 @@ export class StreamCatalogue {
     const [outcome] = await this.#propose([command]);
     if (outcome.isOk) return;
     if (outcome.code === 'not-found') throw new BrokerError('RMQ-1023', `(stream "${name}")`);
+    if (outcome.code === 'conflict') throw new BrokerError('RMQ-1030', `(stream "${name}": ${outcome.detail})`);
     throw refusal(name, outcome.detail);
   }
 }

@@ -27,6 +27,7 @@ const FILES_MAX = 64;
 const SUFFIX = '.log';
 /** Bytes in one answer when a trace is read. */
 const PAGE_BYTES = 256 * 1024;
+const FIRST_LINE_BYTES_MAX = 4096;
 
 interface Running {
   readonly order: TraceOrder;
@@ -123,20 +124,30 @@ export class Traces {
   }
 
   /** A page from a byte on. `next` -1: that was all there is. @throws BrokerError RMQ-1023. */
-  read(name: string, offset: number): { readonly bytes: Buffer; readonly next: number } {
-    const page = Buffer.alloc(PAGE_BYTES);
+  read(name: string, offset: number, bytesMax: number = PAGE_BYTES): { readonly bytes: Buffer; readonly next: number } {
+    const page = Buffer.alloc(bytesMax);
     let length: number;
     try {
       const descriptor = openSync(this.#pathOf(name), 'r');
       try {
-        length = readSync(descriptor, page, 0, PAGE_BYTES, offset);
+        length = readSync(descriptor, page, 0, bytesMax, offset);
       } finally {
         closeSync(descriptor);
       }
     } catch (cause) {
       throw new BrokerError('RMQ-1023', `(trace "${name}" does not exist)`, { cause, cure: CURE });
     }
-    return { bytes: page.subarray(0, length), next: length < PAGE_BYTES ? -1 : offset + length };
+    return { bytes: page.subarray(0, length), next: length < bytesMax ? -1 : offset + length };
+  }
+
+  /** What a trace is of, such as `client sensor-*`, from the first line of its file. Empty if that line is unreadable or very long. */
+  targetOf(name: string): string {
+    try {
+      const [, kind, value] = /^# \S+ trace of the (\w+) (".*")\n/.exec(this.read(name, 0, FIRST_LINE_BYTES_MAX).bytes.toString()) ?? [];
+      return `${kind} ${JSON.parse(value)}`;
+    } catch {
+      return '';
+    }
   }
 
   /** @throws BrokerError RMQ-1023, RMQ-1031. */

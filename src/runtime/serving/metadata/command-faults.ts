@@ -1,3 +1,4 @@
+import { faultOfUserName } from '../../../base/access-actions.js';
 import { faultOfNamePattern } from '../../../base/name-pattern.js';
 import { isSeparateTenantName } from '../../../base/tenant-names.js';
 import { faultOfRewrite } from '../../../broker/topics/rewrite/rewrite-rule.js';
@@ -23,6 +24,10 @@ export function faultOfCommand(command: Command, nowMs: number): string | null {
           .map(faultOfPattern)
           .find((fault) => fault !== null) ?? null
       );
+    case 'put-user':
+      return faultOfUserName(command.value.name);
+    case 'put-access':
+      return command.user === undefined ? null : faultOfUserName(command.user.name);
     case 'put-ban':
       return faultOfEnd(command.value.untilMs, nowMs);
     case 'put-api-token':

@@ -1,7 +1,9 @@
 import type { AnyQuestion } from '../../../../admin/questions/question.js';
 import { BrokerError } from '../../../../base/errors.js';
+import { IGNORE_CASE } from '../../../../base/glob.js';
 import { isRoutingName, isSessionKey } from '../../../../base/tenant-names.js';
 import { parseShared } from '../../../../broker/topics/names/topic-syntax.js';
+import { hasFeature } from '../../../../metadata/feature-level.js';
 import { CONNECTOR_DEFINITION_ANSWERS } from '../connectors/definition-answers.js';
 import { SQL_RULE_ANSWERS } from '../connectors/rule-answers.js';
 import { SECRET_ANSWERS } from '../connectors/secret-answers.js';
@@ -27,6 +29,7 @@ import { FOLLOW_ANSWERS } from './follow-answer.js';
 import { GROUP_ANSWERS } from './group-answers.js';
 import { LANE_ANSWERS } from './lane-answers.js';
 import { MESSAGE_ANSWERS } from './message-answers.js';
+import { RULE_CREATE_ANSWER } from './new-rules.js';
 import { OPERATOR_ANSWERS } from './operator-answers.js';
 import { OVERVIEW_ANSWERS } from './overview-answers.js';
 import { PARTITION_ANSWERS } from './partition-answers.js';
@@ -92,6 +95,7 @@ const ANSWERS: readonly Answerer[] = [
   ...AMQP_PERMISSION_ANSWERS,
   ...ACCESS_ANSWERS,
   ...RULE_TEST_ANSWERS,
+  RULE_CREATE_ANSWER,
   ...RESOURCE_ANSWERS,
   ...GROUP_ANSWERS,
   ...AMQP_ANSWERS,
@@ -111,6 +115,7 @@ export const QUESTIONS: readonly AnyQuestion[] = ANSWERS.map(({ question }) => q
 
 /** The faults that one refusal names. */
 const ISSUES_MAX = 20;
+const PATTERN_FIELDS: readonly string[] = ['match', 'filter', 'group', 'user', 'address'];
 
 const BY_NAME: ReadonlyMap<string, Answerer> = new Map(ANSWERS.map((answerer) => [answerer.question.name, answerer]));
 
@@ -128,7 +133,16 @@ export async function answerQuestion(node: AskedNode, name: string, ask: unknown
   const checked = known.question.asks.safeParse(ask);
   if (!checked.success) throw new BrokerError('RMQ-1036', `(${checked.error.issues.slice(0, ISSUES_MAX).map(issueText).join('; ')})`);
   mustBePlain(checked.data);
-  return await known.answer(node, checked.data);
+  return await known.answer(node, name.endsWith('-list') ? withShardPatterns(node, checked.data) : checked.data);
+}
+
+/** A pattern of a list that begins with `(?i)*` ignores case. Nodes of 0.11 would match nothing, so until they are gone case counts. */
+function withShardPatterns({ catalogue }: AskedNode, ask: unknown): unknown {
+  const fields = Object.entries(ask ?? {}).map(([field, value]) => {
+    if (!PATTERN_FIELDS.includes(field) || typeof value !== 'string' || !value.startsWith('(?i)*')) return [field, value];
+    return [field, value.replace('(?i)', hasFeature(catalogue, 'caseless-patterns') ? IGNORE_CASE : '')];
+  });
+  return Object.fromEntries(fields);
 }
 
 /** Names by which the broker keeps tenants apart would lead from the default one into the others. @throws BrokerError RMQ-1036. */

@@ -15,6 +15,7 @@ import {
 } from '../../../../admin/questions/amqp-access.js';
 import type { Page, PageAsk } from '../../../../admin/questions/question.js';
 import { ANONYMOUS, GUEST } from '../../../../auth/ports.js';
+import { faultOfUserName } from '../../../../base/access-actions.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../../base/tenant-names.js';
 import { tenantOfVhost, vhostOfTenant } from '../../../../base/vhost-names.js';
@@ -178,6 +179,8 @@ async function putUser(node: AskedNode, ask: AmqpUserPutAsk): Promise<Saved> {
 
 /** The commands go into one entry of the log, so the user is never seen without its tags. */
 async function createUser(node: AskedNode, { tenant, name }: Account, isClosed: boolean, putTags: Command, what: string): Promise<void> {
+  const fault = faultOfUserName(name);
+  if (fault !== null) throw new BrokerError('RMQ-1031', `(${what}: ${fault})`);
   const user = { tenant, name, passwordHash: '', scram: [], isSuperuser: false, comment: '' };
   const closed = { tenant, user: name, vhostTenant: tenant, isGranted: false, configure: '', write: '', read: '', topics: [] };
   const outcomes = await node.changeCatalogue([

@@ -23,6 +23,7 @@ import {
   AMQP_BINDING_REMOVE,
   AMQP_EXCHANGE_DECLARE,
   AMQP_EXCHANGE_DELETE,
+  AMQP_EXCHANGE_DEPENDENTS,
   AMQP_EXCHANGE_LIST,
   AMQP_EXCHANGE_SHOW,
   AMQP_POLICY_DELETE,
@@ -35,7 +36,9 @@ import { BrokerError } from '../../../../base/errors.js';
 import { counted } from '../../../../broker/topics/observe/sentences.js';
 import type { ClientTotals, KeyedRows, Moved, OfConnection, QueueRow } from '../../../../protocols/amqp/operator/ports.js';
 import type { Heard } from '../shard-poll.js';
+import { streamOfQueue } from '../state/amqp-entries.js';
 import { askAmqp, askAmqpFronts, pageOfKeyed, type RequestOf, readQueues, withKey } from './amqp-requests.js';
+import { warningsOfQueueArguments, warningsOfTarget } from './amqp-warnings.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { listExchanges, showExchange } from './exchange-answers.js';
 import { pageOfAll } from './pages.js';
@@ -108,10 +111,21 @@ function declared(kind: string, name: string, isNew: boolean): Declared {
   return { isNew, text: isNew ? `created the ${kind} "${name}"` : `the ${kind} "${name}" already exists` };
 }
 
+function warned(answer: Declared, warnings: readonly string[]): Declared {
+  return warnings.length === 0 ? answer : { ...answer, text: `${answer.text}. Warning: ${warnings.join('; ')}`, hasWarning: true };
+}
+
 export const AMQP_ANSWERS: readonly Answerer[] = [
   answerer(AMQP_QUEUE_LIST, listQueues),
-  answerer(AMQP_QUEUE_SHOW, (node, ask) => askAmqp(node, 'queue', ask)),
-  answerer(AMQP_QUEUE_DECLARE, async (node, ask) => declared('queue', ask.name, await askAmqp(node, 'declare-queue', ask))),
+  answerer(AMQP_QUEUE_SHOW, async (node, ask) => {
+    const queue = await askAmqp(node, 'queue', ask);
+    return queue.type === 'stream' ? { ...queue, stream: streamOfQueue(queue.name) } : queue;
+  }),
+  answerer(AMQP_QUEUE_DECLARE, async (node, ask) => {
+    const answer = declared('queue', ask.name, await askAmqp(node, 'declare-queue', ask));
+    const ofTarget = await warningsOfTarget(node, ask.tenant, ask.arguments, 'x-dead-letter-exchange');
+    return warned(answer, [...warningsOfQueueArguments(ask.arguments), ...ofTarget]);
+  }),
   answerer(AMQP_QUEUE_DELETE, async (node, ask) => ({
     text: `deleted the queue "${ask.name}" with ${counted(await askAmqp(node, 'delete-queue', ask), 'message')}`,
   })),
@@ -126,7 +140,11 @@ export const AMQP_ANSWERS: readonly Answerer[] = [
   answerer(AMQP_TAKE, async (node, ask) => ({ messages: await askAmqp(node, 'take', ask) })),
   answerer(AMQP_EXCHANGE_LIST, listExchanges),
   answerer(AMQP_EXCHANGE_SHOW, showExchange),
-  answerer(AMQP_EXCHANGE_DECLARE, async (node, ask) => declared('exchange', ask.name, await askAmqp(node, 'declare-exchange', ask))),
+  answerer(AMQP_EXCHANGE_DECLARE, async (node, ask) => {
+    const answer = declared('exchange', ask.name, await askAmqp(node, 'declare-exchange', ask));
+    return warned(answer, await warningsOfTarget(node, ask.tenant, ask.arguments, 'alternate-exchange'));
+  }),
+  answerer(AMQP_EXCHANGE_DEPENDENTS, (node, ask) => askAmqp(node, 'exchange-dependents', ask)),
   answerer(AMQP_EXCHANGE_DELETE, async (node, ask) => {
     await askAmqp(node, 'delete-exchange', ask);
     return { text: `deleted the exchange "${ask.name}"` };
@@ -144,7 +162,8 @@ export const AMQP_ANSWERS: readonly Answerer[] = [
   answerer(AMQP_POLICY_LIST, async (node, ask) => pageOfKeyed([await askAmqp(node, 'policies', withKey(ask))], ask.limit)),
   answerer(AMQP_POLICY_PUT, async (node, ask) => {
     const isNew = await askAmqp(node, 'put-policy', ask);
-    return { isNew, text: `${isNew ? 'created' : 'replaced'} the policy "${ask.name}"` };
+    const targets = ['dead-letter-exchange', 'alternate-exchange'].map((key) => warningsOfTarget(node, ask.tenant, ask.definition, key));
+    return warned({ isNew, text: `${isNew ? 'created' : 'replaced'} the policy "${ask.name}"` }, (await Promise.all(targets)).flat());
   }),
   answerer(AMQP_POLICY_DELETE, async (node, ask) => {
     await askAmqp(node, 'delete-policy', ask);

@@ -79,14 +79,23 @@ function checkNotWidened({ catalogue }: AskedNode, { isGranted, revision, user, 
 
 const about = ({ user, vhost }: UserInVhost): string => `of user "${user}" in vhost "${vhost}"`;
 
+/** @throws BrokerError RMQ-1030. */
+function checkPatterns(current: object | undefined, expected: Readonly<Record<string, string>> | undefined, who: UserInVhost): void {
+  if (Object.entries(expected ?? {}).some(([field, pattern]) => current === undefined || Reflect.get(current, field) !== pattern))
+    throw new BrokerError('RMQ-1030', `(the permission ${about(who)} has been changed)`);
+}
+
 export const AMQP_PERMISSION_ANSWERS: readonly Answerer[] = [
   answerer(PERMISSION_LIST, async (node, ask) =>
     listRows(node, ask, ({ isGranted, configure, write, read, revision }, who) =>
       isGranted ? [{ ...who, configure, write, read, isImplicit: revision === 0 }] : [],
     ),
   ),
-  answerer(PERMISSION_PUT, async (node, { configure, write, read, ...who }) => {
-    const before = await editGrant(node, who, () => ({ isGranted: true, configure, write, read }));
+  answerer(PERMISSION_PUT, async (node, { configure, write, read, expected, ...who }) => {
+    const before = await editGrant(node, who, (grant) => {
+      checkPatterns(grant.isGranted ? grant : undefined, expected, who);
+      return { isGranted: true, configure, write, read };
+    });
     return { text: `saved the permission ${about(who)}`, isNew: !before.isGranted };
   }),
   answerer(PERMISSION_DELETE, async (node, who) => {
@@ -99,9 +108,11 @@ export const AMQP_PERMISSION_ANSWERS: readonly Answerer[] = [
   answerer(TOPIC_PERMISSION_LIST, async (node, ask) =>
     listRows(node, ask, ({ topics }, who) => topics.map((topic) => ({ ...who, ...topic }))),
   ),
-  answerer(TOPIC_PERMISSION_PUT, async (node, { exchange, write, read, ...who }) => {
+  answerer(TOPIC_PERMISSION_PUT, async (node, { exchange, write, read, expected, ...who }) => {
     const before = await editGrant(node, who, (grant) => {
       checkNotWidened(node, grant);
+      const known = grant.topics.find((topic) => topic.exchange === exchange);
+      checkPatterns(known, expected, who);
       return { topics: [...grant.topics.filter((topic) => topic.exchange !== exchange), { exchange, write, read }] };
     });
     return { text: `saved the topic permission ${about(who)}`, isNew: before.topics.length === 0 };

@@ -47,7 +47,7 @@ async function changeOperator(node: AskedNode, ask: OperatorChangeAsk): Promise<
     tenant: ask.tenant === undefined ? known.tenant : (ask.tenant ?? ''),
     comment: ask.comment ?? known.comment,
   };
-  await change(node, { kind: 'put-operator', value, expected: known.revision }, `operator "${name}"`);
+  await change(node, { kind: 'put-operator', value, expected: ask.expected ?? known.revision }, `operator "${name}"`);
   return { text: `changed operator "${name}"` };
 }
 

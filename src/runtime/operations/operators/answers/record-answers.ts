@@ -46,6 +46,7 @@ async function listRecords(node: AskedNode, ask: RecordsAsk): Promise<RecordPage
     items,
     next: placesText(stream.id, newer),
     previous: older.some(([, offset], at) => offset > lanes[at].start) ? placesText(stream.id, older) : null,
+    position: newer.reduce((sum, [, offset]) => sum + offset, 0),
     scanned: reader.scanned,
     isEnd: newer.every(([, offset], at) => offset >= lanes[at].end),
     ...(decoding?.isBound && { decodesAll: true }),

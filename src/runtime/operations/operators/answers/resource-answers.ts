@@ -86,7 +86,7 @@ export function deleteWithEverything(
 type Simple = 'acl-rule' | 'ban' | 'auto-subscription' | 'topic-rewrite' | 'tenant';
 
 interface Changes<K extends Simple> {
-  put(value: ValueByKind[K], expected: number | null): Command;
+  put(value: ValueByKind[K], expected: number | null, node: AskedNode): Command;
   delete(key: KeyByKind[K], expected: number | null): Command;
   /** Names a resource in sentences. */
   name(key: KeyByKind[K]): string;
@@ -120,6 +120,17 @@ export function amqpKindsClosedBy(node: AskedNode, { tenant, actions }: ValueByK
   return (['queue', 'exchange'] as const).filter((thing) => !has(thing));
 }
 
+/** What else a rule changes if it is the first of its kind. Call it before the rule is saved. */
+export function noteOfRule(node: AskedNode, rule: ValueByKind['acl-rule']): string {
+  return hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule, amqpKindsClosedBy(node, rule).length > 0);
+}
+
+/** For a change that reads a record and writes it back. @throws BrokerError RMQ-1030 if the caller has read another revision. */
+export function checkRevision(what: string, revision: number, expected: number | undefined): void {
+  if (expected !== undefined && expected !== revision)
+    throw new BrokerError('RMQ-1030', `(${what}: the current revision is ${revision}, not ${expected})`);
+}
+
 /** Sentences of one answer; empty ones are left out. */
 export function doneText(...sentences: readonly string[]): Done {
   return { text: sentences.filter((sentence) => sentence !== '').join('. ') };
@@ -136,7 +147,7 @@ function resourceAnswers<K extends Simple>(
       const written = value as unknown as ValueByKind[K]; // Without `expected` it is what the form says; the compiler does not subtract from generics.
       const what = changes.name(written as KeyByKind[K]);
       const note = changes.noteOfPut?.(node, written) ?? '';
-      await change(node, changes.put(written, expected), what);
+      await change(node, changes.put(written, expected, node), what);
       return doneText(`saved ${what}`, note);
     }),
     answerer(questions.delete, async (node, { expected, ...key }: KeyByKind[K] & Expecting): Promise<Done> => {
@@ -160,8 +171,7 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
     delete: (key, expected) => ({ kind: 'delete-acl-rule', key, expected }),
     name: named('rule'),
     list: listRules,
-    noteOfPut: (node, rule) =>
-      hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule, amqpKindsClosedBy(node, rule).length > 0),
+    noteOfPut: noteOfRule,
     noteOfDelete: (node, key) => {
       const gone = node.catalogue.get('acl-rule', key);
       if (gone === null || hasRuleAbout(node, key.tenant, thingOf(gone.actions), key.name)) return '';
@@ -169,7 +179,11 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
     },
   }),
   ...resourceAnswers('ban', BANS, {
-    put: (value, expected) => ({ kind: 'put-ban', value, expected }),
+    put: (value, expected, { catalogue, clock }) => {
+      // A ban that has ended stays in the catalogue for a while, and must not block a new one.
+      const { untilMs = 0, revision = 0 } = catalogue.get('ban', value) ?? {};
+      return { kind: 'put-ban', value, expected: expected === 0 && untilMs !== 0 && untilMs <= clock.nowMs() ? revision : expected };
+    },
     delete: (key, expected) => ({ kind: 'delete-ban', key, expected }),
     name: ({ kind, value }) => `ban of ${kind} "${value}"`,
   }),

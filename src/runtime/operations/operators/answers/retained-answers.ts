@@ -10,7 +10,7 @@ import {
   type RetainedMessage,
   type RetainedRow,
 } from '../../../../admin/questions/mqtt-retained.js';
-import type { AnswerOf, Done, Page } from '../../../../admin/questions/question.js';
+import type { AnswerOf, AskOf, Done, Page } from '../../../../admin/questions/question.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { plainName, routingFilter, routingName } from '../../../../base/tenant-names.js';
 import type { ClearAsk } from '../../../../broker/operator/clear-retained.js';
@@ -46,11 +46,13 @@ async function showRetained(node: AskedNode, { tenant, topic }: RetainedAsk): Pr
   throw noMessage(node, topic, silent);
 }
 
-async function deleteRetained(node: AskedNode, { tenant, topic }: RetainedAsk): Promise<Done> {
+async function deleteRetained(node: AskedNode, { tenant, topic, receivedAtMs }: AskOf<typeof RETAINED_DELETE>): Promise<Done> {
   checkTopic(topic);
-  const { bodies, silent } = await node.askAll('delete-retained', { filter: routingName(tenant, topic) });
-  if (bodies.every(([, count]) => count === 0)) throw noMessage(node, topic, silent);
-  return { text: `deleted the retained message of ${topic}` };
+  const { bodies, silent } = await node.askAll('delete-retained', { filter: routingName(tenant, topic), receivedAtMs });
+  if (bodies.some(([, count]) => count > 0)) return { text: `deleted the retained message of ${topic}` };
+  if (receivedAtMs !== undefined && (await showRetained(node, { tenant, topic })).message.receivedAtMs !== receivedAtMs)
+    throw new BrokerError('RMQ-1030', `(the topic ${topic} has a newer retained message)`);
+  throw noMessage(node, topic, silent);
 }
 
 /** @throws BrokerError RMQ-1019 if a deletion cannot be stored. The error says how many messages were deleted. */

@@ -14,8 +14,11 @@ import {
 } from '../../../../admin/questions/streams.js';
 import { matchesGlob } from '../../../../base/glob.js';
 import { defaultSizeLimitOf } from '../../../../base/size-limit.js';
+import { INVALID_PREFIX } from '../../../../base/stream-intake.js';
 import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
+import { DEAD_LETTERS_PREFIX } from '../../../../connectors/delivery/dead-letters.js';
 import { compressionOf } from '../../../../metadata/catalogue/stream-compression.js';
+import { mayDivert } from '../../../../metadata/catalogue/stream-intake.js';
 import { doubtOfTier } from '../../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../../serving/shard/questions.js';
 import { warningsOfChange, warningsOfStream } from '../routing-warnings.js';
@@ -59,14 +62,27 @@ async function listStreams(node: AskedNode, ask: StreamListAsk): Promise<Counted
 }
 
 async function showStream(node: AskedNode, { name, tenant }: StreamAsk): Promise<StreamPage> {
+  const revision = node.catalogue.get('stream', { tenant, name })?.revision;
   const { definition, partitions, silent } = await node.streams.describe(name, tenant);
   const partitionRows = partitions.slice(0, PARTITION_ROWS_MAX).map(({ group: _, ...row }) => row);
   const transactions = await transactionsAbout(node, { tenant, stream: name, group: '' });
   const { all } = node.streams;
   const others = all.filter(({ id }) => id !== definition.id);
   const warnings = warningsOfStream(all, definition);
-  const deletionWarnings = definition.filters.length === 0 ? [] : warningsOfChange(all, others, tenant);
-  return { ...rowOf(node, definition, partitions), partitionRows, transactions, warnings, deletionWarnings, silent };
+  const deletionWarnings = [
+    ...(definition.filters.length === 0 ? [] : warningsOfChange(all, others, tenant)),
+    ...lossesOf(node, definition),
+  ];
+  return { ...rowOf(node, definition, partitions), partitionRows, transactions, warnings, deletionWarnings, revision, silent };
+}
+
+/** What a stream holds for another object, which loses it with the stream. */
+function lossesOf({ catalogue }: AskedNode, { tenant, name }: StreamAsk): string[] {
+  const ownerAfter = (prefix: string): StreamAsk => ({ tenant, name: name.startsWith(prefix) ? name.slice(prefix.length) : '' });
+  const connector = catalogue.get('connector', ownerAfter(DEAD_LETTERS_PREFIX));
+  if (connector !== null) return [`the ${connector.type} "${connector.name}" loses its dead letters, which then cannot be retried`];
+  const checked = catalogue.get('stream', ownerAfter(INVALID_PREFIX));
+  return checked !== null && mayDivert(checked) ? [`the invalid messages that stream "${checked.name}" has diverted are lost`] : [];
 }
 
 function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<StreamTotals, 'records' | 'bytes'>[]): StreamRow {
@@ -92,15 +108,20 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
     const { definition, warnings } = await node.streams.create(stream, tenant);
     return { text: `created ${named({ name: stream.name, tenant })}`, definition, warnings };
   }),
-  answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<StreamChanged> => {
-    const { definition, warnings } = await node.streams.change(name, changes, tenant);
+  answerer(STREAM_CHANGE, async (node, { name, tenant, expected, ...changes }): Promise<StreamChanged> => {
+    const { definition, warnings } = await node.streams.change(name, changes, tenant, expected);
+    const revision = node.catalogue.get('stream', { tenant, name })?.revision;
     const { settings } = definition;
     const doubt =
       changes.tier === undefined || settings.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
-    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, definition, warnings };
+    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, definition, warnings, revision };
   }),
   answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<StreamChanged> => {
     const { definition, warnings } = await node.streams.delete(name, tenant);
-    return { text: `deleted ${named({ name, tenant })} with its records`, definition, warnings };
+    return {
+      text: `deleted ${named({ name, tenant })} with its records`,
+      definition,
+      warnings: [...warnings, ...lossesOf(node, definition)],
+    };
   }),
 ];

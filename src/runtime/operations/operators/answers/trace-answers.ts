@@ -42,7 +42,7 @@ function ownTraces({ watch, shards }: AskedNode): TraceListRow[] {
     bytes,
     changedAtMs,
     isRunning: running !== null,
-    of: running === null ? '' : `${running.kind} ${running.value}`,
+    of: running === null ? watch.traces.targetOf(name) : `${running.kind} ${running.value}`,
     endsAtMs: running?.endsAtMs ?? null,
     lost: running?.lost ?? 0,
     ...shards.ownNodeField,

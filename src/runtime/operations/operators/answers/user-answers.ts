@@ -12,6 +12,7 @@ import { hasHadCredentials, reachesOtherTenants } from '../../../../metadata/por
 import { takesAnonymous } from '../../../../settings/auth-chain.js';
 import { listenersOf } from '../../../../settings/listeners.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { createRules, grantedRules } from './new-rules.js';
 import { oldPasswordAfter, validOldPassword, withSaltsOf } from './old-password.js';
 import { change, countOfUsers, doneText, listOf } from './resource-answers.js';
 
@@ -41,7 +42,8 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   };
   const note = noteOfNewUser(node, tenant);
   // What was left as it was must not have changed meanwhile.
-  await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
+  const expected = ask.expected ?? known?.revision ?? 0;
+  await createRules(node, grantedRules(node, ask), `user "${name}"`, { kind: 'put-user', value, expected });
   const noteOfOld = oldPassword === undefined ? '' : `The old password is accepted until ${new Date(oldPassword.untilMs).toISOString()}`;
   return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, noteOfOld, await noteOfPassword(password));
 }

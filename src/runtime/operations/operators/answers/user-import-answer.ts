@@ -1,4 +1,5 @@
 import { USER_IMPORT, type UserImportAsk, type UserImportResult } from '../../../../admin/questions/mqtt-access.js';
+import { faultOfUserName } from '../../../../base/access-actions.js';
 import { rolesField } from '../../../../base/client-roles.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { parseStoredPassword, whyUnsupported } from '../../../../base/stored-password.js';
@@ -36,6 +37,8 @@ function commandFor({ catalogue }: AskedNode, { tenant, replace, isConfined }: U
   if (known !== null && !replace) return null;
   if (isConfined === true && reachesOtherTenants(catalogue, tenant, name))
     return 'the user has tags or permissions that reach other tenants';
+  const fault = faultOfUserName(name);
+  if (fault !== null) return fault;
   const stored = parseStoredPassword(passwordHash);
   if (stored === null) return whyUnsupported(passwordHash);
   const value = {

@@ -115,8 +115,7 @@ function bind(draft: Draft, secret: SecretValue, key: string, connector: string,
   if (owner !== '' && owner !== connector) throw invalid(`the secret "${name}" belongs to the connector "${owner}"`);
   if (secret.endpoint === '') draft.put('secret', { ...secret, endpoint });
   else if (secret.endpoint !== endpoint) {
-    const how =
-      owner === '' ? `: ${commandLine(draft.tenant, ['secret', 'set', name, '--for', endpoint])}` : `, or remove it with --unset ${key}`;
+    const how = owner === '' ? `: ${commandLine(draft.tenant, ['secret', 'set', name, '--for', endpoint])}` : ', or unset it';
     throw invalid(`${key} was given for ${secret.endpoint}; for another server give it again${how}`);
   }
 }

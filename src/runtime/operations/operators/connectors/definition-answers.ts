@@ -8,14 +8,14 @@ import {
   SINKS,
   SOURCES,
 } from '../../../../admin/questions/connectors.js';
-import type { Done } from '../../../../admin/questions/question.js';
+import type { AskOf, Done } from '../../../../admin/questions/question.js';
 import { BrokerError } from '../../../../base/errors.js';
 import type { ConnectorKind, Inspection, TableProposal } from '../../../../connectors/control/ports.js';
 import { definitionOf } from '../../../serving/connectors/plans.js';
 import { isFromSettings } from '../../../serving/connectors/settings-origin.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { pageOfAll } from '../answers/pages.js';
-import { change } from '../answers/resource-answers.js';
+import { change, checkRevision } from '../answers/resource-answers.js';
 import { adviceFor, withEventsStream } from './advice.js';
 import { defineConnector } from './define-connector.js';
 import { Draft, deleteOrphanedSecrets } from './draft.js';
@@ -73,8 +73,10 @@ async function create(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promi
   return saved;
 }
 
-async function update(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promise<ConnectorSaved> {
-  if (isFromSettings(findConnector(node.catalogue, kind, ask))) throw ownedBySettings(kind, ask.name);
+async function update(node: AskedNode, kind: ConnectorKind, { expected, ...ask }: AskOf<typeof SINKS.update>): Promise<ConnectorSaved> {
+  const known = findConnector(node.catalogue, kind, ask);
+  if (isFromSettings(known)) throw ownedBySettings(kind, ask.name);
+  checkRevision(`${kind} "${ask.name}"`, known.revision, expected);
   return await saveConnector(node, kind, ask, 'updated');
 }
 

@@ -1,4 +1,4 @@
-import type { Done } from '../../../../admin/questions/question.js';
+import type { AskOf, Done } from '../../../../admin/questions/question.js';
 import {
   type DryRunAnswer,
   type DryRunAsk,
@@ -21,7 +21,7 @@ import { plansOf } from '../../../serving/connectors/plans.js';
 import { isFromSettings, ruleValue } from '../../../serving/connectors/settings-origin.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { pageOfAll } from '../answers/pages.js';
-import { change } from '../answers/resource-answers.js';
+import { change, checkRevision } from '../answers/resource-answers.js';
 import { adviceFor, withEventsStream } from './advice.js';
 import { Draft } from './draft.js';
 import { shownPayload } from './excerpt.js';
@@ -95,8 +95,10 @@ async function create(node: AskedNode, ask: RuleAsk): Promise<RuleFindings & Don
   return await save(node, ask, 'created');
 }
 
-async function update(node: AskedNode, ask: RuleAsk): Promise<RuleFindings & Done> {
-  if (isFromSettings(findRule(node.catalogue, ask))) throw ownedBySettings('rule', ask.name);
+async function update(node: AskedNode, { expected, ...ask }: AskOf<typeof RULE_UPDATE>): Promise<RuleFindings & Done> {
+  const known = findRule(node.catalogue, ask);
+  if (isFromSettings(known)) throw ownedBySettings('rule', ask.name);
+  checkRevision(`rule "${ask.name}"`, known.revision, expected);
   return await save(node, ask, 'updated');
 }
 
@@ -141,7 +143,10 @@ export const SQL_RULE_ANSWERS: readonly Answerer[] = [
     const plans = plansOf(catalogue, ask.tenant || undefined);
     return { ...page, items: page.items.map((rule) => rowOf(rule, plans)) };
   }),
-  answerer(RULE_SHOW, async ({ catalogue }, key) => rowOf(findRule(catalogue, key), plansOf(catalogue, key.tenant))),
+  answerer(RULE_SHOW, async ({ catalogue }, key) => {
+    const rule = findRule(catalogue, key);
+    return { ...rowOf(rule, plansOf(catalogue, key.tenant)), revision: rule.revision };
+  }),
   answerer(RULE_CREATE, create),
   answerer(RULE_UPDATE, update),
   answerer(RULE_DELETE, remove),

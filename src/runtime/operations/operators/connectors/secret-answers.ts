@@ -38,6 +38,7 @@ async function set(node: AskedNode, ask: SecretAsk): Promise<Done> {
   checkTenant(node.catalogue, tenant);
   const draft = new Draft(node, tenant);
   const old = draft.reader.get('secret', ask);
+  if (old !== null && ask.createOnly === true) throw refused(`the secret "${name}" already exists`, 'Choose another name');
   if (old?.isFromSettings === true) throw ownedBySettings('secret', name);
   const users = usersOf(ask, plansOf(draft.reader));
   // A secret may be a path or a header, with which the caller could steer a connector that the allow list does not bind.
@@ -45,10 +46,9 @@ async function set(node: AskedNode, ask: SecretAsk): Promise<Done> {
     throw new BrokerError('RMQ-1040', `(the secret "${name}" is used by a connector that an admin of all tenants has defined)`, {
       cure: 'Sign in as an admin without a tenant restriction',
     });
-  // A new value for a secret in use is meant for the same server.
-  const kept = old !== null && users.length > 0 ? old : { endpoint: '', owner: '' };
-  const endpoint = url === '' ? kept.endpoint : endpointOf(readUrl(url, false).shown, {});
-  draft.put('secret', { tenant, name, value, endpoint, owner: kept.owner, isFromSettings: false });
+  // A new value is meant for the same server.
+  const endpoint = url === '' ? (old?.endpoint ?? '') : endpointOf(readUrl(url, false).shown, {});
+  draft.put('secret', { tenant, name, value, endpoint, owner: users.length > 0 ? (old?.owner ?? '') : '', isFromSettings: false });
   await draft.commit();
   const waiting = usersOf(ask, plansOf(draft.reader)).filter(({ fault }) => fault !== null);
   const warning =

@@ -127,7 +127,10 @@ function whenOf({ isEnabled }: ConnectorValue): string {
 function answersOf(kind: ConnectorKind, questions: ConnectorQuestions): Answerer[] {
   return [
     answerer(questions.list, (node, ask) => list(node, kind, ask)),
-    answerer(questions.show, (node, ask) => show(node, kind, ask)),
+    answerer(questions.show, async (node, ask) => {
+      const { revision } = findConnector(node.catalogue, kind, ask);
+      return { ...(await show(node, kind, ask)), revision };
+    }),
     answerer(questions.pause, (node, ask) => setEnabled(node, kind, ask, false)),
     answerer(questions.resume, (node, ask) => setEnabled(node, kind, ask, true)),
     answerer(questions.reset, (node, ask) => reset(node, kind, ask)),
