@@ -495,6 +495,8 @@ export interface GetRetainedResponse {
 export interface DeleteRetainedRequest {
   readonly tenant: string;
   readonly topic: string;
+  /** Fail unless the message is the one that arrived at this time. */
+  readonly receivedAtMs?: number | undefined;
 }
 
 export interface DeleteRetainedResponse {
@@ -547,6 +549,8 @@ export interface ListDelayedResponse {
 export interface CancelDelayedRequest {
   /** As ListDelayed shows it. */
   readonly id: string;
+  /** Only a message of this tenant. */
+  readonly tenant?: string | undefined;
 }
 
 export interface CancelDelayedResponse {
@@ -600,7 +604,19 @@ export interface PutUserRequest {
     | UserRoles
     | undefined;
   /** Accept the replaced password for this long too. Without a new password it applies to the old one, from now on. 0 ends the old one. */
-  readonly keepOldMs?: number | undefined;
+  readonly keepOldMs?:
+    | number
+    | undefined;
+  /** The user and these rules are saved together, or not at all. */
+  readonly grant?: TopicGrant | undefined;
+}
+
+/** Topic filters to allow a user, each by a new access rule. */
+export interface TopicGrant {
+  readonly publish: readonly string[];
+  readonly subscribe: readonly string[];
+  /** With the first rule about topics, also add rules that keep everything else open. */
+  readonly allowRest: boolean;
 }
 
 export interface UserRoles {
@@ -4691,7 +4707,7 @@ export const GetRetainedResponse: MessageFns<GetRetainedResponse> = {
 };
 
 function createBaseDeleteRetainedRequest(): DeleteRetainedRequest {
-  return { tenant: "", topic: "" };
+  return { tenant: "", topic: "", receivedAtMs: undefined };
 }
 
 export const DeleteRetainedRequest: MessageFns<DeleteRetainedRequest> = {
@@ -4701,6 +4717,9 @@ export const DeleteRetainedRequest: MessageFns<DeleteRetainedRequest> = {
     }
     if (message.topic !== "") {
       writer.uint32(18).string(message.topic);
+    }
+    if (message.receivedAtMs !== undefined) {
+      writer.uint32(24).uint64(message.receivedAtMs);
     }
     return writer;
   },
@@ -4732,6 +4751,14 @@ export const DeleteRetainedRequest: MessageFns<DeleteRetainedRequest> = {
             }
 
             message.topic = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.receivedAtMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -5249,13 +5276,16 @@ export const ListDelayedResponse: MessageFns<ListDelayedResponse> = {
 };
 
 function createBaseCancelDelayedRequest(): CancelDelayedRequest {
-  return { id: "" };
+  return { id: "", tenant: undefined };
 }
 
 export const CancelDelayedRequest: MessageFns<CancelDelayedRequest> = {
   encode(message: CancelDelayedRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
+    }
+    if (message.tenant !== undefined) {
+      writer.uint32(18).string(message.tenant);
     }
     return writer;
   },
@@ -5279,6 +5309,14 @@ export const CancelDelayedRequest: MessageFns<CancelDelayedRequest> = {
             }
 
             message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tenant = reader.string();
             continue;
           }
         }
@@ -5482,6 +5520,7 @@ function createBasePutUserRequest(): PutUserRequest {
     hasSecretKey: undefined,
     roles: undefined,
     keepOldMs: undefined,
+    grant: undefined,
   };
 }
 
@@ -5522,6 +5561,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.keepOldMs !== undefined) {
       writer.uint32(96).uint64(message.keepOldMs);
+    }
+    if (message.grant !== undefined) {
+      TopicGrant.encode(message.grant, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -5633,6 +5675,82 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.keepOldMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.grant = TopicGrant.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTopicGrant(): TopicGrant {
+  return { publish: [], subscribe: [], allowRest: false };
+}
+
+export const TopicGrant: MessageFns<TopicGrant> = {
+  encode(message: TopicGrant, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.publish) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.subscribe) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.allowRest !== false) {
+      writer.uint32(24).bool(message.allowRest);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TopicGrant {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTopicGrant() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.publish.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.subscribe.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.allowRest = reader.bool();
             continue;
           }
         }
