@@ -1,3 +1,5 @@
+import { t } from '../texts/texts.js';
+import { withoutCommandLine, withoutErlang } from './error-texts.js';
 import type { Checked, FieldsOf, Operation, ResponseOf } from './fields.js';
 import { ROUTES } from './operations.js';
 import { onAnswer, onSilence } from './presence.js';
@@ -20,6 +22,13 @@ export class Problem extends Error {
     this.status = status;
     this.code = code;
     this.hint = hint;
+  }
+
+  /** The problem as a form shows it, with advice that can be followed there. Only signing in may need a command. */
+  inForm(): Problem {
+    if (this.status === 401) return this;
+    const hint = this.code === 'RMQ-1030' ? t.parts.conflict : withoutCommandLine(this.hint);
+    return new Problem(this.status, withoutErlang(this.message), this.code, hint);
   }
 }
 

@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isAdmin, mayChange } from '../shell/operator.js';
 import { t } from '../texts/texts.js';
-import { Form } from './form.js';
+import { Form, type Outcome, OutcomeText } from './form.js';
 
 export interface AskFirstProps {
   /** The text of the button and the title of the dialog. */
@@ -27,7 +27,7 @@ export interface AskFirstProps {
   /** Whoever may only look may do it, too. */
   readonly isForViewers?: boolean;
   /** @returns what it did. */
-  readonly onDo: (fields: FormData) => Promise<string>;
+  readonly onDo: (fields: FormData) => Promise<Outcome>;
 }
 
 /** A button that changes something: a dialog says first what, and asks for details. Whoever may not do it does not see it. */
@@ -47,7 +47,7 @@ export function AskFirst({
 }: AskFirstProps): JSX.Element | null {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isOpen, setIsOpen] = useState(false);
-  const [done, setDone] = useState('');
+  const [done, setDone] = useState<Outcome>('');
   // Before the next key is read: who types on at once types into it.
   useLayoutEffect(() => {
     if (isOpen) dialog.current?.showModal();
@@ -59,6 +59,10 @@ export function AskFirst({
     if (target !== dialog.current) return;
     dialog.current?.close();
     setIsOpen(false);
+  };
+  const open = (): void => {
+    setDone('');
+    setIsOpen(true);
   };
   const onClose = (event: Event): void => close(event.target);
   const onSubmit = async (fields: FormData): Promise<string> => {
@@ -74,12 +78,10 @@ export function AskFirst({
   );
   return (
     <span class="ask-first">
-      <button type="button" class={isDanger ? 'danger' : isMain ? 'main' : ''} onClick={() => setIsOpen(true)}>
+      <button type="button" class={isDanger ? 'danger' : isMain ? 'main' : ''} onClick={open}>
         {action}
       </button>
-      <span role="status" class="done">
-        {done}
-      </span>
+      <OutcomeText of={done} />
       {isOpen && (
         <dialog ref={dialog} class={isWide ? 'wide' : ''} aria-label={action} onCancel={onClose} onClose={onClose}>
           <h2>{action}</h2>

@@ -103,12 +103,20 @@ export interface ChoiceProps {
 
 export function Choice({ name, label, options, value, hint, onChange }: ChoiceProps): JSX.Element {
   const id = useId();
+  // Without `onChange`, `value` is only the default, and rendering the form again must not undo the user's choice.
+  const [chosen, choose] = useState<string | null>(null);
+  const shown = onChange === undefined ? (chosen ?? value) : value;
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} name={name} aria-describedby={hint && `${id}-hint`} onChange={(event) => onChange?.(event.currentTarget.value)}>
+      <select
+        id={id}
+        name={name}
+        aria-describedby={hint && `${id}-hint`}
+        onChange={(event) => (onChange ?? choose)(event.currentTarget.value)}
+      >
         {options.map(([word, text]) => (
-          <option key={word} value={word} selected={word === value}>
+          <option key={word} value={word} selected={word === shown}>
             {text}
           </option>
         ))}
@@ -145,19 +153,47 @@ export function FilterField({
   readonly onFilter: (text: string) => void;
 }): JSX.Element {
   const timer = useRef(0);
+  const applied = useRef({ text: value, key: 0 });
   const onInput = (event: TargetedInputEvent<HTMLInputElement>): void => {
-    const text = event.currentTarget.value;
+    const text = event.currentTarget.value.trim();
     clearTimeout(timer.current);
-    timer.current = window.setTimeout(() => onFilter(text), 250);
+    timer.current = window.setTimeout(() => {
+      applied.current = { ...applied.current, text };
+      onFilter(text);
+    }, 250);
   };
   useEffect(() => () => clearTimeout(timer.current), []);
-  return <Field name="filter" type="search" label={label} defaultValue={value} onInput={onInput} />;
+  // A link may change the filter without this field, which is then replaced by one with the new text.
+  if (value !== applied.current.text) applied.current = { text: value, key: applied.current.key + 1 };
+  return <Field key={applied.current.key} name="filter" type="search" label={label} defaultValue={value} onInput={onInput} />;
+}
+
+/** A hidden field that keeps the value which the form was opened with, such as a revision, while the page behind it is refreshed. */
+export function Opened({ value }: { readonly value: unknown }): JSX.Element {
+  const [first] = useState(JSON.stringify(value ?? null));
+  return <input type="hidden" name="expected" value={first} />;
+}
+
+/** Reads an `Opened` field. */
+export function openedOf<Value = number>(fields: FormData): NoInfer<Value> {
+  return JSON.parse(textOf(fields, 'expected'));
+}
+
+/** What a form has done, in a sentence. Bad news is a warning. */
+export type Outcome = string | { readonly warning: string };
+
+export function OutcomeText({ of }: { readonly of: Outcome }): JSX.Element {
+  return (
+    <span role="status" class={typeof of === 'string' ? 'done' : 'done warned'}>
+      {typeof of === 'string' ? of : of.warning}
+    </span>
+  );
 }
 
 export interface FormProps {
   readonly submit: string;
   /** @returns what it did, in a sentence. @throws Problem: it is shown. */
-  readonly onSubmit: (fields: FormData) => Promise<string>;
+  readonly onSubmit: (fields: FormData) => Promise<Outcome>;
   readonly class?: string;
   /** It takes something away. */
   readonly isDanger?: boolean;
@@ -183,7 +219,7 @@ export function Form({
   onEdit,
   children,
 }: FormProps): JSX.Element {
-  const [state, setState] = useState<{ isBusy: boolean; done: string; problem: Problem | null }>({
+  const [state, setState] = useState<{ isBusy: boolean; done: Outcome; problem: Problem | null }>({
     isBusy: false,
     done: '',
     problem: null,
@@ -196,12 +232,17 @@ export function Form({
     try {
       setState({ isBusy: false, done: await onSubmit(fields), problem: null });
     } catch (error) {
-      const problem = error instanceof Problem && error.status !== 0 ? error : new Problem(1, t.parts.notDone);
+      const problem = error instanceof Problem && error.status !== 0 ? error.inForm() : new Problem(1, t.parts.notDone);
       setState({ isBusy: false, done: '', problem });
     }
   };
+  const onInput = (event: TargetedInputEvent<HTMLFormElement>): void => {
+    // An input event precedes the change event of a choice, and rendering in between would undo the choice.
+    if (state.done !== '') setTimeout(() => setState((before) => ({ ...before, done: '' })));
+    onEdit?.(new FormData(event.currentTarget));
+  };
   return (
-    <form class={isInline ? `inline ${name}` : name} onSubmit={onForm} onInput={(event) => onEdit?.(new FormData(event.currentTarget))}>
+    <form class={isInline ? `inline ${name}` : name} onSubmit={onForm} onInput={onInput}>
       {children}
       <ProblemNotice problem={state.problem} />
       <div class="buttons">
@@ -209,9 +250,7 @@ export function Form({
           {submit}
         </button>
         {buttons}
-        <span role="status" class="done">
-          {state.done}
-        </span>
+        <OutcomeText of={state.done} />
       </div>
     </form>
   );

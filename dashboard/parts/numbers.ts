@@ -70,3 +70,14 @@ export function cores(value: Maybe): string {
 export function share(value: Maybe): string {
   return value === null || value === undefined ? UNKNOWN : `${whole.format(value * 100)} %`;
 }
+
+/** Reads a time as `moment` shows it, or an ISO time without a zone, in the browser's zone. Any other text is returned as it is. */
+export function withZone(text: string): string {
+  const local = /^\d\d?:\d\d(?::\d\d)?$/.test(text)
+    ? `${new Date().toDateString()} ${text}`
+    : /^\d{4}-\d\d-\d\d$/.test(text)
+      ? `${text}T00:00`
+      : text;
+  const ms = /\d{4}[ ,-].*\d:\d\d(?:\.\d+)?$/.test(local) ? Date.parse(local) : Number.NaN;
+  return Number.isNaN(ms) ? text : new Date(ms).toISOString();
+}

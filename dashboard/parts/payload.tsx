@@ -79,7 +79,7 @@ export function PayloadView({ payload, bytes, isCut = false, decoded }: PayloadV
       <p class="quiet">
         {size(bytes)}
         {isCut && `, ${t.payload.cut}`}{' '}
-        <button type="button" class="link" onClick={() => save(bytesOf(payload))}>
+        <button type="button" class="link" onClick={() => download('payload.bin', [bytesOf(payload)])}>
           {t.payload.save}
         </button>
       </p>
@@ -118,7 +118,7 @@ function indented(json: string): string {
   });
 }
 
-function bytesOf(payload: Payload): Uint8Array<ArrayBuffer> {
+export function bytesOf(payload: Payload): Uint8Array<ArrayBuffer> {
   const text = textOf(payload);
   if (text !== null) return new TextEncoder().encode(text);
   return Uint8Array.from(atob((payload as { readonly base64: string }).base64), (sign) => sign.charCodeAt(0));
@@ -137,11 +137,11 @@ function hexOf(bytes: Uint8Array): string {
   return rows.join('\n');
 }
 
-function save(bytes: Uint8Array<ArrayBuffer>): void {
-  const url = URL.createObjectURL(new Blob([bytes], { type: 'application/octet-stream' }));
+export function download(name: string, pieces: Uint8Array<ArrayBuffer>[]): void {
+  const url = URL.createObjectURL(new Blob(pieces, { type: 'application/octet-stream' }));
   const link = document.createElement('a');
   link.href = url;
-  link.download = 'payload.bin';
+  link.download = name;
   link.click();
   URL.revokeObjectURL(url);
 }

@@ -23,11 +23,18 @@ export function Trial({ action, needsAllFields = false, onTry }: TrialProps): JS
   const [result, setResult] = useState<ComponentChildren>(null);
   const run = async (form: HTMLFormElement | null): Promise<void> => {
     if (isBusy || form === null || (needsAllFields && !form.reportValidity())) return;
+    const edited = new AbortController();
+    // The result is about the fields as they are now, so it goes with the next edit.
+    form.addEventListener('input', () => edited.abort(), { once: true });
+    edited.signal.onabort = () => setTimeout(() => setResult(null));
     setIsBusy(true);
     try {
-      setResult(await onTry(new FormData(form)));
+      const found = await onTry(new FormData(form));
+      if (!edited.signal.aborted) setResult(found);
     } catch (error) {
-      setResult(<ProblemNotice problem={error instanceof Problem && error.status !== 0 ? error : new Problem(1, t.parts.notTested)} />);
+      setResult(
+        <ProblemNotice problem={error instanceof Problem && error.status !== 0 ? error.inForm() : new Problem(1, t.parts.notTested)} />,
+      );
     }
     setIsBusy(false);
   };

@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { TopicTreeRow } from '../../src/admin/questions/topics.js';
 import { ask } from '../api/ask.js';
+import { patternOf } from '../pages/clients/query-filter.js';
 import { protocolName } from '../parts/badge.js';
 import { ForeignText } from '../parts/foreign-text.js';
 import { rate } from '../parts/numbers.js';
@@ -16,12 +18,16 @@ interface Found {
   readonly text: string;
   readonly about: string;
   readonly link: string;
+  /** Nothing of this name was found yet, so the tenant in the link is a guess. */
+  readonly isOffer?: boolean;
 }
 
 const OF_EACH = 5;
 const PAUSE_MS = 200;
 /** Lists that the server cannot filter by a part of a name are read up to this length. */
 const UNFILTERED_MAX = 1000;
+/** With all tenants selected, the topics of this many are searched. */
+const TOPIC_TENANTS_MAX = 20;
 
 export function Search(): JSX.Element {
   const id = useId();
@@ -68,7 +74,12 @@ export function Search(): JSX.Element {
     if (row === undefined) return;
     changeText('');
     field.current?.blur();
-    goTo(row.link);
+    if (!row.isOffer || chosenTenant() !== '' || answer?.wanted === wanted) {
+      goTo(row.link);
+      return;
+    }
+    // The key came before the results, and only they tell in which tenant the client or topic is.
+    void findAll(wanted).then((known) => goTo((known.find(({ kind, text }) => kind === row.kind && text === row.text) ?? row).link));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Escape') changeText('');
@@ -139,25 +150,31 @@ function pagesLike(text: string): Found[] {
 
 /** A client that is not connected has a page too, which explains why. So has a topic without messages. */
 function alwaysThere(text: string): Found[] {
-  const client = { kind: t.search.client, text, about: t.search.unknownClient, link: linkTo(['clients', ownTenant(), text]) };
-  const topic = { kind: t.search.topic, text, about: t.search.openTopic, link: linkTo(['topics', ownTenant(), text]) };
+  const client = {
+    kind: t.search.client,
+    text,
+    about: t.search.unknownClient,
+    link: linkTo(['clients', ownTenant(), text]),
+    isOffer: true,
+  };
+  const topic = { kind: t.search.topic, text, about: t.search.openTopic, link: linkTo(['topics', ownTenant(), text]), isOffer: true };
   const hasTopics = pagesNow().some(({ name }) => name === 'topics') && !/[+#]/.test(text);
   return hasTopics ? (text.includes('/') ? [topic, client] : [client, topic]) : [client];
 }
 
-async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
-  const match = `*${text}*`;
+async function findAll(text: string, signal?: AbortSignal): Promise<Found[]> {
+  const match = patternOf(text);
   const scope = { tenant: chosenTenant(), limit: OF_EACH };
   const unfiltered = { ...scope, limit: UNFILTERED_MAX };
   const named = <Row extends { readonly name: string }>(rows: readonly Row[]): Row[] =>
-    rows.filter(({ name }) => name.includes(text)).slice(0, OF_EACH);
+    rows.filter(({ name }) => name.toLowerCase().includes(text.toLowerCase())).slice(0, OF_EACH);
   const [clients, sessions, groups, streams, topics, users, queues, exchanges, shared, sinks, sources, rules, schemas] =
     await Promise.allSettled([
       ask('client-list', { ...scope, match }, signal),
       ask('mqtt-session-list', { ...scope, match }, signal),
       ask('group-list', { ...scope, match }, signal),
       ask('stream-list', { ...scope, match }, signal),
-      ask('topic-list', { ...scope, tenant: ownTenant(), match }, signal),
+      findTopics(match, signal),
       ask('mqtt-user-list', { ...scope, prefix: text }, signal),
       ask('consumer-list', { ...scope, match, kind: 'queue', sort: 'name' }, signal),
       ask('amqp-exchange-list', { ...scope, match }, signal),
@@ -176,7 +193,7 @@ async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
       .map(({ clientId, tenant }) => foundOf(t.search.client, ['clients', tenant, clientId], t.search.offline, { protocol: 'mqtt' })),
     ...rowsOf(groups).map(({ group, tenant, state }) => foundOf(t.search.group, ['consumers', tenant, group], state)),
     ...rowsOf(streams).map(({ name, tenant }) => foundOf(t.search.stream, ['streams', tenant, name], '')),
-    ...rowsOf(topics).map(({ topic, messagesRate }) => foundOf(t.search.topic, ['topics', ownTenant(), topic], rate(messagesRate))),
+    ...rowsOf(topics).map(({ tenant, topic, messagesRate }) => foundOf(t.search.topic, ['topics', tenant, topic], rate(messagesRate))),
     ...rowsOf(users).map(({ name, tenant }) => foundOf(t.search.user, ['users', tenant, name], '')),
     ...rowsOf(queues).map(({ name, tenant }) => foundOf(t.search.queue, ['queues', tenant, name], '')),
     ...rowsOf(exchanges).map(({ name, tenant, type }) => foundOf(t.search.exchange, ['exchanges', tenant, name || 'amq.default'], type)),
@@ -192,6 +209,18 @@ async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
   return [...new Map(found.map((row) => [row.link, row])).values()].sort(
     (left, right) => Number(right.text === text) - Number(left.text === text),
   );
+}
+
+/** Topics are listed for one tenant at a time. */
+async function findTopics(
+  match: string,
+  signal?: AbortSignal,
+): Promise<{ readonly items: (TopicTreeRow & { readonly tenant: string })[] }> {
+  const { items } = await ask('mqtt-tenant-list', { tenant: chosenTenant(), limit: TOPIC_TENANTS_MAX }, signal);
+  const pages = [...new Set([ownTenant(), ...items.map(({ name }) => name)])].map(async (tenant) =>
+    (await ask('topic-list', { tenant, match, limit: OF_EACH }, signal)).items.map((row) => ({ ...row, tenant })),
+  );
+  return { items: (await Promise.all(pages)).flat().slice(0, OF_EACH) };
 }
 
 function foundOf(kind: string, path: readonly [page: string, tenant: string, name: string], about: string, query = {}): Found {

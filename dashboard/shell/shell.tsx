@@ -56,6 +56,10 @@ function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly
   const address = JSON.stringify(path);
   useEffect(() => setIsOpen(false), [address]);
   const [name = '', ...rest] = path;
+  // A link that stayed in the address would sign in again after signing out.
+  useLayoutEffect(() => {
+    if (name === 'link') history.replaceState(null, '', '#/');
+  }, [path]);
   const entry = pagesNow().find((page) => page.name === (name || 'overview') || (name === 'link' && page.name === 'overview'));
   // The same element again spares the page from rendering whenever the health is refreshed. Another tenant renders it anew.
   const tenant = useTenant();

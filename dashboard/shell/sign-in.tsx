@@ -8,7 +8,7 @@ import { Mark } from '../parts/icon.js';
 import { ProblemNotice } from '../parts/notice.js';
 import { t } from '../texts/texts.js';
 import { signIn } from './operator.js';
-import { routeOf } from './route.js';
+import { useRoute } from './route.js';
 import { goToProvider, takeArrival } from './single-sign-on.js';
 
 export interface SignInProps {
@@ -19,7 +19,10 @@ export interface SignInProps {
 export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
   const [isByToken, setIsByToken] = useState(false);
   const [problem, setProblem] = useState<Problem | null>(null);
-  const [key, setKey] = useState(() => keyOf(location.hash));
+  const route = useRoute();
+  const [spentKey, setSpentKey] = useState('');
+  const [page, given = ''] = route.path;
+  const key = page === 'link' && given !== spentKey ? given : '';
   const [arrival, setArrival] = useState(takeArrival);
   const [provider, setProvider] = useState<SsoProvider | null>(null);
 
@@ -35,13 +38,13 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
 
   useEffect(() => {
     document.title = `${t.signIn.title} · RobustMQ`;
+    if (page === 'link') history.replaceState(null, '', '#/'); // It has no use any more, and should not be in the history.
     if (key === '') return;
-    history.replaceState(null, '', '#/'); // It has no use any more, and should not be in the history.
     signIn({ key }).then(onSignedIn, (error) => {
-      setKey('');
+      setSpentKey(key);
       setProblem(error instanceof Problem ? error : null);
     });
-  }, [key]);
+  }, [route]);
 
   const onSubmit = async (fields: FormData): Promise<string> => {
     const by = isByToken
@@ -93,9 +96,4 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
       )}
     </main>
   );
-}
-
-function keyOf(hash: string): string {
-  const { path } = routeOf(hash);
-  return path[0] === 'link' ? (path[1] ?? '') : '';
 }

@@ -13,9 +13,10 @@ const MARKUP = '<img src=x onerror=globalThis.ran=1>';
 const IN_BROWSER = { skip: NO_BROWSER };
 const SETTINGS = ['node.id=amqp-jobs', 'http.enabled=true', 'auth.anonymous=true'];
 
-async function visit(context: TestContext): Promise<AmqpBroker & { readonly visitor: Visitor }> {
+async function visit(context: TestContext): Promise<AmqpBroker & { readonly visitor: Visitor; forgive(): void }> {
   const broker = await amqpBroker(...SETTINGS);
-  return { ...broker, visitor: new Visitor((await openDashboard(context, broker.node)).page) };
+  const { page, forgive } = await openDashboard(context, broker.node);
+  return { ...broker, visitor: new Visitor(page), forgive };
 }
 
 test('exchanges: messages are counted over all shards and bindings, apart for each vhost, and only until deletion', async (context) => {
@@ -108,7 +109,8 @@ test(
     await visitor.press('New policy');
     await visitor.fill(policy);
     await visitor.press('Create');
-    await visitor.sees('A policy with this name already exists');
+    await visitor.sees(/policy '.*' already exists/s);
+    broker.forgive(); // The server has refused it.
     await visitor.checkPage();
     await visitor.press('Cancel');
     assert.deepEqual(await effect(), definition);

@@ -20,7 +20,18 @@ test('dashboard: the cluster page shows who leads, who is behind and what has to
   const view = views.viewOf(1);
   const plan = { ...(view.plan ?? assert.fail()), drained: [2], pinned: [3] };
   await page.route(/\/cluster\/lanes/, (route) => route.fulfill({ json: describeLanes({ ...view, plan }) }));
+  const alarm = {
+    name: 'node-down',
+    subject: 'n3',
+    message: 'n3 is down',
+    summary: 'A node is down.',
+    advice: 'Start it.',
+    activatedAtMs: 1,
+  };
+  await page.route(/\/alarms\?/, (route) => route.fulfill({ json: { items: [alarm], next: null, silent: [] } }));
   await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await page.getByRole('region', { name: 'Health checks' }).locator('.state.bad', { hasText: 'No link to n3' }).waitFor();
+  await page.getByText('A node is down. Start it.').waitFor();
   const lanes = page.getByRole('table', { name: 'Lanes', exact: true }).locator('tbody tr');
   await lanes.first().waitFor();
   const rows = (await lanes.allInnerTexts()).map((text) => text.replace(/\s+/g, ' '));
@@ -31,7 +42,7 @@ test('dashboard: the cluster page shows who leads, who is behind and what has to
   for (const state of ['Disk slow', 'Draining, 1 lane left']) await page.getByText(state).waitFor();
   assert.match(
     (await page.locator('.stats').allInnerTexts()).join().replace(/\s+/g, ' '),
-    /2 of 3 No link to n3 .* 1 of 4 .* 2 of 4 .* 1 3(\.0)? MiB left/,
+    /2 of 3 No link to n3 .* 1 of 4 .* 3 of 4 .* 1 3(\.0)? MiB left/,
   );
   assert.deepEqual(await accessFaults(page), []);
   await page.setViewportSize({ width: 360, height: 700 });

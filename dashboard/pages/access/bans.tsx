@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { Ban } from '../../../src/admin/questions/mqtt-access.js';
+import type { Kept } from '../../../src/admin/questions/resources.js';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
@@ -26,12 +27,12 @@ export function BansPage(): JSX.Element {
   const onCreate = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time')];
     const ban = { tenant: ownTenant(), untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    const { text } = await ask('mqtt-ban-put', { kind: textOf(fields, 'kind'), value: textOf(fields, 'value'), ...ban });
+    const { text } = await ask('mqtt-ban-put', { kind: textOf(fields, 'kind'), value: textOf(fields, 'value'), ...ban, expected: 0 });
     list.again();
     return text;
   };
-  const onLift = async ({ tenant, kind, value }: Ban): Promise<string> => {
-    const { text } = await ask('mqtt-ban-delete', { kind, value, tenant });
+  const onLift = async ({ tenant, kind, value, revision }: Kept<Ban>): Promise<string> => {
+    const { text } = await ask('mqtt-ban-delete', { kind, value, tenant, expected: revision });
     list.again();
     return text;
   };
@@ -66,7 +67,7 @@ export function BansPage(): JSX.Element {
           {
             name: t.words.actions,
             isActions: true,
-            cell: (ban) => <AskFirst action={t.bans.lift} about={t.bans.liftAbout} onDo={() => onLift(ban)} />,
+            cell: (ban) => <AskFirst action={t.bans.lift} about={t.bans.liftAbout(plainText(ban.value))} onDo={() => onLift(ban)} />,
           },
         ]}
       />

@@ -1,14 +1,16 @@
 import type { JSX } from 'preact';
 import type { UserRow } from '../../../src/admin/questions/mqtt-access.js';
-import { ask } from '../../api/ask.js';
+import { ask, Problem } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { useAnswer } from '../../api/use-answer.js';
+import { Amount, amountOf } from '../../parts/amount.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge, ProtocolBadge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, Tick, textOf } from '../../parts/form.js';
+import { Field, Opened, openedOf, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { duration } from '../../parts/numbers.js';
+import { duration, moment } from '../../parts/numbers.js';
 import { Box, Page } from '../../parts/page.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
@@ -17,7 +19,7 @@ import { RolesField, rolesOf } from './roles.js';
 import { RULE_COLUMNS } from './rule-columns.js';
 import { DeleteRule } from './rules.js';
 import { TryOut } from './try-out.js';
-import { RightsFields, saveRights } from './user-rights.js';
+import { grantOf, RightsFields } from './user-rights.js';
 
 const AGAIN_MS = 3000;
 /** Rules have no index by user: those of the first pages are looked through. */
@@ -37,32 +39,31 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
       (principal.kind === 'role' && user?.roles.includes(principal.value)),
   );
 
-  const onPassword = async (fields: FormData): Promise<string> => {
-    const { text } = await ask('mqtt-user-put', {
-      name,
-      tenant,
-      password: textOf(fields, 'password'),
-      hasSecretKey: fields.has('secretKey'),
-      when: 'change',
-    });
-    found.again();
-    return text;
-  };
-  const onRoles = async (fields: FormData): Promise<string> => {
+  const change = async (changes: Omit<FieldsOf<'mqtt-user-put'>, 'name'>): Promise<string> => {
     try {
-      // The revision keeps a page that has been open for long from restoring a revoked role.
-      return (await ask('mqtt-user-put', { name, tenant, roles: rolesOf(fields), when: 'change', expected: user?.revision ?? null })).text;
+      return (await ask('mqtt-user-put', { ...changes, name, tenant, when: 'change' })).text;
     } finally {
       found.again();
     }
   };
+  const onPassword = (fields: FormData): Promise<string> =>
+    change({
+      password: textOf(fields, 'password'),
+      hasSecretKey: fields.has('secretKey'),
+      keepOldMs: amountOf(fields, 'keepOld') ?? undefined,
+      expected: openedOf(fields),
+    });
+  // The revision keeps a page that has been open for long from restoring a revoked role.
+  const onRoles = (fields: FormData): Promise<string> => change({ roles: rolesOf(fields), expected: user?.revision ?? null });
   const onDelete = async (): Promise<string> => {
     await ask('mqtt-user-delete', { name, tenant });
     goTo(linkTo(['users']));
     return '';
   };
   const onAllow = async (fields: FormData): Promise<string> => {
-    await saveRights(tenant, name, fields);
+    const grant = grantOf(fields);
+    if (grant.publish.length + grant.subscribe.length === 0) throw new Problem(1, t.user.noFilter);
+    await change({ grant });
     rules.again();
     return t.user.allowed;
   };
@@ -76,8 +77,19 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
       </AskFirst>
       <AskFirst isForAdmins action={t.user.changePassword} about={t.user.newPasswordAbout} onDo={onPassword}>
         <Field name="password" label={t.user.newPassword} type="password" required autocomplete="new-password" />
+        <Amount name="keepOld" kind="duration" label={t.user.keepOld} />
+        {user.oldPasswordUntilMs !== undefined && <p class="notice warning">{t.user.endsOld}</p>}
         <Tick name="secretKey" label={t.users.secretKey} defaultChecked={user.hasSecretKey === true} />
+        <Opened value={user.revision} />
       </AskFirst>
+      {user.oldPasswordUntilMs !== undefined && (
+        <AskFirst
+          isForAdmins
+          action={t.user.endOld}
+          about={t.user.endOldAbout}
+          onDo={() => change({ keepOldMs: 0, expected: user.revision })}
+        />
+      )}
       <AskFirst isForAdmins action={t.words.delete} about={t.user.deleteAbout} isDanger onDo={onDelete} />
     </>
   );
@@ -128,6 +140,7 @@ function badgesOf(user: UserRow | undefined): JSX.Element {
   return (
     <>
       <Badge tone={user.hasPassword ? 'good' : 'warning'}>{user.hasPassword ? t.users.passwordLogin : t.users.noPassword}</Badge>
+      {user.oldPasswordUntilMs !== undefined && <Badge tone="warning">{t.user.oldUntil(moment(user.oldPasswordUntilMs))}</Badge>}
       {user.roles.map((role) => (
         <Badge key={role}>
           {t.rules.kinds.role} <ForeignText of={role} lengthMax={40} />

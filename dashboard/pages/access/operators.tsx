@@ -7,7 +7,7 @@ import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Command } from '../../parts/command.js';
 import { Empty } from '../../parts/empty.js';
-import { ForeignText } from '../../parts/foreign-text.js';
+import { ForeignText, plainText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { moment } from '../../parts/numbers.js';
@@ -41,6 +41,8 @@ function Operators(): JSX.Element {
     const { text } = await ask('operator-change', { name, password: textOf(fields, 'password') });
     return text;
   };
+  const onRole = async ({ name, revision }: OperatorRow, fields: FormData): Promise<string> =>
+    (await ask('operator-change', { ...rightsOf(fields), name, expected: revision }).finally(list.again)).text;
   const password = (
     <Field
       name="password"
@@ -74,13 +76,21 @@ function Operators(): JSX.Element {
               <>
                 <AskFirst
                   isForAdmins
+                  action={t.operators.changeRole}
+                  about={t.operators.changeRoleAbout(plainText(row.name))}
+                  onDo={(fields) => onRole(row, fields)}
+                >
+                  <Rights of={row} />
+                </AskFirst>{' '}
+                <AskFirst
+                  isForAdmins
                   action={t.user.changePassword}
-                  about={t.operators.passwordAbout}
+                  about={t.operators.passwordAbout(plainText(row.name))}
                   onDo={(fields) => onPassword(row, fields)}
                 >
                   {password}
                 </AskFirst>{' '}
-                <Delete kind="operator" name={row.name} about={t.operators.deleteAbout} onDone={list.again} />
+                <Delete kind="operator" name={row.name} about={t.operators.deleteAbout(plainText(row.name))} onDone={list.again} />
               </>
             ),
           },
@@ -108,6 +118,7 @@ function Tokens(): JSX.Element {
         name="days"
         type="number"
         min={0}
+        required
         defaultValue={365}
         label={t.operators.validFor}
         unit={t.operators.days}
@@ -134,7 +145,9 @@ function Tokens(): JSX.Element {
           {
             name: t.words.actions,
             isActions: true,
-            cell: ({ name }) => <Delete kind="token" name={name} about={t.operators.deleteTokenAbout} onDone={list.again} />,
+            cell: ({ name }) => (
+              <Delete kind="token" name={name} about={t.operators.deleteTokenAbout(plainText(name))} onDone={list.again} />
+            ),
           },
         ]}
       />
@@ -149,12 +162,18 @@ const COLUMNS: readonly Column<OperatorRow>[] = [
   { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
 ];
 
-function Rights(): JSX.Element {
+function Rights({ of }: { readonly of?: OperatorRow }): JSX.Element {
   return (
     <>
-      <Field name="name" label={t.words.name} required maxLength={255} />
-      <Choice name="role" label={t.operators.role} hint={t.operators.roleHint} options={Object.entries(t.operators.roles)} />
-      <Field name="tenant" label={t.words.tenant} hint={t.operators.tenantHint} maxLength={255} />
+      {of === undefined && <Field name="name" label={t.words.name} required maxLength={255} />}
+      <Choice
+        name="role"
+        label={t.operators.role}
+        hint={t.operators.roleHint}
+        value={of?.role ?? 'viewer'}
+        options={Object.entries(t.operators.roles)}
+      />
+      <Field name="tenant" label={t.words.tenant} hint={t.operators.tenantHint} defaultValue={of?.tenant ?? ''} maxLength={255} />
     </>
   );
 }

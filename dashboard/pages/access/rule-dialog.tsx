@@ -7,8 +7,9 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Tick, textOf } from '../../parts/form.js';
+import { ownTenant } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
-import { allowRest } from './allow.js';
+import { TenantField } from '../streams/streams.js';
 import { IMPACT_ROWS, impactOf, RuleImpact } from './rule-impact.js';
 
 /* The dialog for a new rule. It previews the effect on connected clients while the operator types. */
@@ -30,6 +31,7 @@ interface Link {
   shownUrl: string;
 }
 
+/** @param tenant empty if the dialog must ask for it. */
 export function NewRule({ tenant, onCreated }: { readonly tenant: string; readonly onCreated: () => void }): JSX.Element {
   const [link] = useState<Link>({ onEdit: () => {}, shownUrl: '' });
   const onCreate = async (fields: FormData): Promise<string> => {
@@ -44,11 +46,10 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
       link.onEdit();
       throw new Problem(1, t.rules.review);
     }
-    // The rules for the rest are saved first, so that no client is locked out in between.
-    if (allowsRest) await allowRest(preview);
-    await ask('mqtt-acl-rule-put', {
+    await ask('acl-rule-create', {
       name,
-      tenant,
+      tenant: draft.tenant,
+      allowRest: allowsRest,
       permission: draft.permission,
       order: Number(textOf(fields, 'order')),
       filter: draft.filter,
@@ -78,7 +79,7 @@ function draftOf(tenant: string, fields: FormData): Draft {
   const principalKind = textOf(fields, 'kind');
   return {
     name: textOf(fields, 'name') || NO_NAME,
-    tenant,
+    tenant: tenant || textOf(fields, 'tenant'),
     permission: textOf(fields, 'permission'),
     principalKind,
     principal: principalKind === 'any' ? '' : textOf(fields, 'value'),
@@ -89,7 +90,8 @@ function draftOf(tenant: string, fields: FormData): Draft {
   };
 }
 
-function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: Link }): JSX.Element {
+function RuleFields({ tenant: given, link }: { readonly tenant: string; readonly link: Link }): JSX.Element {
+  const [tenant, setTenant] = useState(given || ownTenant());
   const [resource, setResource] = useState<Resource>('topic');
   const [kind, setKind] = useState<PrincipalKind>('user');
   const [draft, setDraft] = useState<Draft | null>(null);
@@ -112,7 +114,8 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
       // The form is read after the pause: choosing a resource or principal replaces some of its fields.
       timer = window.setTimeout(() => {
         const form = document.querySelector<HTMLFormElement>('dialog[open] form');
-        const next = form === null ? null : draftOf(tenant, new FormData(form));
+        const next = form === null ? null : draftOf(given, new FormData(form));
+        if (next?.tenant) setTenant(next.tenant);
         const isComplete = next !== null && next.filter !== '' && (next.principalKind === 'any' || next.principal !== '');
         setDraft(isComplete ? next : null);
       }, PREVIEW_AFTER_MS);
@@ -140,6 +143,7 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
           required
         />
         <Field name="order" type="number" min={0} required defaultValue={100} label={t.rules.order} hint={t.rules.orderHint} />
+        {given === '' && <TenantField />}
       </div>
       {isFirst && (
         <>

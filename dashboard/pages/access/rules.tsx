@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { AclRule } from '../../../src/admin/questions/mqtt-access.js';
+import type { Kept } from '../../../src/admin/questions/resources.js';
 import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
@@ -10,15 +11,18 @@ import { ProblemNotice } from '../../parts/notice.js';
 import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
 import type { PlaceProps } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { RULE_COLUMNS } from './rule-columns.js';
 import { NewRule } from './rule-dialog.js';
 import { IMPACT_ROWS, RuleImpact } from './rule-impact.js';
+import { tenantColumn } from './tenant-column.js';
 import { TryOut } from './try-out.js';
 
-/** The access rules of one tenant, in the order in which they are checked. */
+/** The access rules of one tenant or of all, in the order in which they are checked. */
 export function RulesPage({ query }: PlaceProps): JSX.Element {
-  const tenant = query.get('tenant') ?? ownTenant();
+  const selected = useTenant();
+  const tenant = query.get('tenant') ?? selected;
   const list = useList('mqtt-acl-rule-list', { tenant });
   return (
     <Page title={t.rules.title} about={t.rules.about(tenant)} actions={<NewRule tenant={tenant} onCreated={list.again} />}>
@@ -26,21 +30,21 @@ export function RulesPage({ query }: PlaceProps): JSX.Element {
         list={list}
         caption={t.rules.title}
         empty={<Empty title={t.rules.none} about={t.rules.noneAbout} />}
-        keyOf={({ name }) => name}
+        keyOf={(rule) => `${rule.tenant} ${rule.name}`}
         columns={[
           ...RULE_COLUMNS,
+          ...tenantColumn(list.value?.items),
           { name: t.words.actions, isActions: true, cell: (rule) => <DeleteRule rule={rule} onDone={list.again} /> },
         ]}
       />
-      <TryOut tenant={tenant} user="" />
+      <TryOut tenant={tenant || ownTenant()} user="" />
     </Page>
   );
 }
 
-export function DeleteRule({ rule, onDone }: { readonly rule: AclRule; readonly onDone: () => void }): JSX.Element {
+export function DeleteRule({ rule, onDone }: { readonly rule: Kept<AclRule>; readonly onDone: () => void }): JSX.Element {
   const onDelete = async (): Promise<string> => {
-    await ask('mqtt-acl-rule-delete', { name: rule.name, tenant: rule.tenant });
-    onDone();
+    await ask('mqtt-acl-rule-delete', { name: rule.name, tenant: rule.tenant, expected: rule.revision }).finally(onDone);
     return '';
   };
   return (

@@ -6,7 +6,7 @@ import { ask } from '../../api/ask.js';
 import { Amount, amountOf } from '../../parts/amount.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
+import { Field, FilterField, Opened, openedOf, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, rate, size, sizeRate } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
@@ -52,11 +52,10 @@ export function TenantsPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('match') ?? '';
   const list = useList('tenant-usage-list', { tenant: useTenant(), prefix }, AGAIN_MS);
   /** @param expected 0 for a new tenant, so that it cannot replace one of the same name. */
-  const onPut = async (name: string, fields: FormData, expected: number | null): Promise<string> => {
+  const onPut = async (name: string, fields: FormData, expected: number): Promise<string> => {
     const limitOf = (quota: Quota): number => (AMOUNTS[quota] ? (amountOf(fields, quota) ?? 0) : Number(textOf(fields, quota)));
     const quotas: Partial<Record<Quota, number>> = Object.fromEntries(QUOTAS.map((quota) => [quota, limitOf(quota)]));
-    await ask('mqtt-tenant-put', { name, quotas, comment: textOf(fields, 'comment'), expected });
-    list.again();
+    await ask('mqtt-tenant-put', { name, quotas, comment: textOf(fields, 'comment'), expected }).finally(list.again);
     return '';
   };
   const onDelete = async (name: string, fields: FormData): Promise<string> => {
@@ -89,9 +88,10 @@ export function TenantsPage({ query }: PlaceProps): JSX.Element {
           action={t.words.edit}
           submit={t.words.save}
           about={t.tenants.edit(tenant.name)}
-          onDo={(fields) => onPut(tenant.name, fields, null)}
+          onDo={(fields) => onPut(tenant.name, fields, openedOf(fields))}
         >
           <QuotaFields of={tenant} />
+          <Opened value={tenant.revision} />
         </AskFirst>{' '}
         {tenant.name !== 'default' && (
           <AskFirst

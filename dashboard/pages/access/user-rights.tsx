@@ -1,9 +1,7 @@
 import type { JSX } from 'preact';
-import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Field, Tick, textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
-import { allowRest, allowUser } from './allow.js';
 
 /** Fields for the topics of a user. If they would be the tenant's first rules, it offers not to lock all other clients out. */
 export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Element {
@@ -17,10 +15,8 @@ export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Eleme
   );
 }
 
-/** Saves the rules that `RightsFields` describe. @throws Problem. */
-export async function saveRights(tenant: string, user: string, fields: FormData): Promise<void> {
-  const filters = { publish: textOf(fields, 'publish').trim(), subscribe: textOf(fields, 'subscribe').trim() };
-  if (fields.has('others') && filters.publish + filters.subscribe !== '')
-    await allowRest(await ask('acl-put-test', { tenant, name: user, permission: 'allow', filter: '#' }));
-  await allowUser(tenant, user, filters);
+/** Reads the `RightsFields`. */
+export function grantOf(fields: FormData): { readonly publish: string[]; readonly subscribe: string[]; readonly allowRest: boolean } {
+  const filtersIn = (name: string): string[] => textOf(fields, name).match(/[^\s,]+/g) ?? [];
+  return { publish: filtersIn('publish'), subscribe: filtersIn('subscribe'), allowRest: fields.has('others') };
 }

@@ -15,7 +15,7 @@ import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { RolesBox, RolesField, rolesOf } from './roles.js';
 import { tenantColumn } from './tenant-column.js';
-import { RightsFields, saveRights } from './user-rights.js';
+import { grantOf, RightsFields } from './user-rights.js';
 
 /** Who may come in, and with which rights. */
 export function UsersPage({ query }: PlaceProps): JSX.Element {
@@ -29,9 +29,8 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
 
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');
-    const user = { tenant, name, password: textOf(fields, 'password'), comment: textOf(fields, 'comment') };
+    const user = { tenant, name, password: textOf(fields, 'password'), comment: textOf(fields, 'comment'), grant: grantOf(fields) };
     const { text } = await ask('mqtt-user-put', { ...user, roles: rolesOf(fields), hasSecretKey: fields.has('secretKey'), when: 'create' });
-    await saveRights(tenant, name, fields);
     list.again();
     rules.again();
     setCreatedCount(createdCount + 1);

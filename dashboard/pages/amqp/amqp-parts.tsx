@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
-import { ask } from '../../api/ask.js';
+import type { Declared } from '../../../src/admin/questions/amqp-fields.js';
+import { ask, Problem } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, TextArea, textOf } from '../../parts/form.js';
+import { Field, type Outcome, TextArea, textOf } from '../../parts/form.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { NameLink, type NameLinkProps } from '../streams/stream-link.js';
@@ -56,14 +57,16 @@ export function TableField({ name, label }: { readonly name: string; readonly la
   return <TextArea name={name} label={label} hint={t.amqp.argumentsHint} rows={2} />;
 }
 
-/** Reads the lines `name=value` of a `TableField`. */
+/** Reads the lines `name=value` of a `TableField`. @throws Problem. */
 export function tableOf(fields: FormData, field: string): Record<string, unknown> {
   const lines = textOf(fields, field)
     .split(/\r?\n/)
     .filter((line) => line.trim() !== '');
   return Object.fromEntries(
     lines.map((line) => {
-      const [name, value = ''] = line.split(/=(.*)/);
+      const [name, value] = line.split(/=(.*)/);
+      if (value === undefined) throw new Problem(1, t.amqp.notPair(line));
+      if (/^\s*-?\d+\s*$/.test(value) && !Number.isSafeInteger(Number(value))) throw new Problem(1, t.amqp.tooLarge(name));
       return [name.trim(), typed(value.trim())];
     }),
   );
@@ -85,6 +88,10 @@ function typed(text: string): unknown {
   }
 }
 
+export function outcomeOf({ text, isNew, hasWarning }: Declared): Outcome {
+  return isNew && !hasWarning ? text : { warning: text };
+}
+
 export interface PublishProps {
   readonly tenant: string;
   readonly exchange: string;
@@ -94,7 +101,7 @@ export interface PublishProps {
 }
 
 export function Publish({ tenant, exchange, routingKey, onDone }: PublishProps): JSX.Element {
-  const onDo = async (fields: FormData): Promise<string> => {
+  const onDo = async (fields: FormData): Promise<Outcome> => {
     const { isRouted } = await ask('amqp-publish', {
       tenant,
       exchange,
@@ -103,7 +110,7 @@ export function Publish({ tenant, exchange, routingKey, onDone }: PublishProps):
       properties: { delivery_mode: 2, headers: tableOf(fields, 'headers') },
     });
     onDone?.();
-    return isRouted ? t.amqp.published : t.amqp.unrouted;
+    return isRouted ? t.amqp.published : { warning: t.amqp.unrouted };
   };
   return (
     <AskFirst isMain action={t.amqp.publish} submit={t.amqp.publishSubmit} about={t.amqp.publishAbout} onDo={onDo}>

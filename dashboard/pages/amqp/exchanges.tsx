@@ -6,7 +6,7 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Choice, Field, FilterField, Form, Tick, textOf } from '../../parts/form.js';
+import { Choice, Field, FilterField, Form, type Outcome, Tick, textOf } from '../../parts/form.js';
 import { type ChartPlan, History } from '../../parts/history.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
@@ -18,8 +18,9 @@ import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { patternOf } from '../clients/query-filter.js';
 import { TenantField } from '../streams/streams.js';
-import { AGAIN_MS, ExchangeLink, Features, PolicyLink, Publish, TableField, TableText, tableOf } from './amqp-parts.js';
+import { AGAIN_MS, ExchangeLink, Features, outcomeOf, PolicyLink, Publish, TableField, TableText, tableOf } from './amqp-parts.js';
 import { Bindings } from './bindings.js';
 
 const TYPES = ['direct', 'topic', 'fanout', 'headers', 'x-consistent-hash', 'x-delayed-message'];
@@ -53,9 +54,9 @@ const COLUMNS: readonly Column<AmqpExchange>[] = [
 
 export function ExchangesPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList('amqp-exchange-list', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
-  const onCreate = async (fields: FormData): Promise<string> => {
-    const { text } = await ask('amqp-exchange-declare', {
+  const list = useList('amqp-exchange-list', { tenant: useTenant(), match: patternOf(match) }, AGAIN_MS);
+  const onCreate = async (fields: FormData): Promise<Outcome> => {
+    const answer = await ask('amqp-exchange-declare', {
       name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
       type: textOf(fields, 'type'),
@@ -63,7 +64,7 @@ export function ExchangesPage({ query }: PlaceProps): JSX.Element {
       arguments: tableOf(fields, 'arguments'),
     });
     list.again();
-    return text;
+    return outcomeOf(answer);
   };
   const create = (
     <AskFirst isForAdmins isMain action={t.exchanges.create} submit={t.words.create} about={t.exchanges.createAbout} onDo={onCreate}>
@@ -112,7 +113,9 @@ export function ExchangePage({ rest }: PlaceProps): JSX.Element {
     <>
       {!exchange.isInternal && <Publish tenant={tenant} exchange={name} />}
       {!name.startsWith('amq.') && (
-        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.exchanges.deleteAbout} onDo={onDelete} />
+        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.exchanges.deleteAbout} onDo={onDelete}>
+          <Dependents tenant={tenant} name={name} />
+        </AskFirst>
       )}
     </>
   );
@@ -135,6 +138,27 @@ export function ExchangePage({ rest }: PlaceProps): JSX.Element {
         </>
       )}
     </Page>
+  );
+}
+
+/** It is only rendered, and so only asks, while its dialog is open. */
+function Dependents({ tenant, name }: { readonly tenant: string; readonly name: string }): JSX.Element {
+  const { value, problem } = useAnswer('amqp-exchange-dependents', { name, tenant });
+  const { queues = [], exchanges = [], total = 0 } = value ?? {};
+  const more = total - queues.length - exchanges.length;
+  const notice = (text: string, names: readonly string[]): JSX.Element | false =>
+    names.length > 0 && (
+      <p class="notice warning">
+        {text} <ForeignText of={names.join(', ')} lengthMax={1000} />
+      </p>
+    );
+  return (
+    <>
+      <ProblemNotice problem={problem} />
+      {notice(t.exchanges.losesDeadLetters, queues)}
+      {notice(t.exchanges.losesUnroutable, exchanges)}
+      {more > 0 && <p>{t.streams.more(more)}</p>}
+    </>
   );
 }
 
@@ -170,7 +194,7 @@ function Route({ tenant, exchange, hasHeaders }: RouteProps): JSX.Element {
   };
   return (
     <Box title={t.exchanges.route}>
-      <Form isInline={!hasHeaders} submit={t.exchanges.explain} onSubmit={onSubmit}>
+      <Form isInline={!hasHeaders} submit={t.exchanges.explain} onSubmit={onSubmit} onEdit={() => setSentences([])}>
         {hasHeaders ? <TableField name="headers" label={t.amqp.headers} /> : <Field name="key" label={t.amqp.routingKey} maxLength={255} />}
       </Form>
       <div class="verdict" role="status">

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import type { AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
-import { Field, textOf } from '../../parts/form.js';
+import { Field, type Outcome, textOf } from '../../parts/form.js';
 import { count } from '../../parts/numbers.js';
 import { t } from '../../texts/texts.js';
 
@@ -11,15 +11,15 @@ export interface MoveMessagesProps {
   readonly onMoved: () => void;
 }
 
-/** Without a target, each dead letter returns to its own queue. @returns the outcome as a sentence. */
-async function move({ of: { tenant, name }, onMoved }: MoveMessagesProps, fields: FormData): Promise<string> {
+/** Without a target, each dead letter returns to its own queue. */
+async function move({ of: { tenant, name }, onMoved }: MoveMessagesProps, fields: FormData): Promise<Outcome> {
   const target = textOf(fields, 'target');
   let total = 0;
-  const moveUpTo = async (limit: number | null): Promise<string> => {
+  const moveUpTo = async (limit: number | null): Promise<Outcome> => {
     const { moved, remaining, obstacle } = await ask('amqp-queue-move', { tenant, name, target, count: limit });
     total += moved;
     onMoved();
-    if (obstacle !== null) return t.queues.moveStopped(count(total), count(remaining), obstacle);
+    if (obstacle !== null) return { warning: t.queues.moveStopped(count(total), count(remaining), obstacle) };
     return remaining > 0 ? await moveUpTo(remaining) : t.queues.moved(count(total));
   };
   const limit = textOf(fields, 'count');
@@ -37,7 +37,8 @@ export function MoveMessages(props: MoveMessagesProps): JSX.Element {
 
 export function ReturnDeadLetters({ onDone, ...props }: MoveMessagesProps & { readonly onDone: (outcome: string) => void }): JSX.Element {
   const onDo = async (fields: FormData): Promise<string> => {
-    onDone(await move(props, fields));
+    const outcome = await move(props, fields);
+    onDone(typeof outcome === 'string' ? outcome : outcome.warning);
     return '';
   };
   return (

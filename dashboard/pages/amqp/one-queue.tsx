@@ -17,7 +17,7 @@ import { Tabs, tabOf } from '../../parts/tabs.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
-import { STREAM_CHARTS } from '../streams/one-stream.js';
+import { STREAM_CHARTS, StreamLosses } from '../streams/one-stream.js';
 import { AGAIN_MS, Features, PolicyLink, Publish, TableText } from './amqp-parts.js';
 import { Bindings } from './bindings.js';
 import { MoveMessages } from './move-messages.js';
@@ -75,7 +75,9 @@ export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
       {queue.type !== 'stream' && (
         <AskFirst isDanger action={t.queues.purge} about={t.queues.purgeAbout(count(queue.ready))} onDo={onPurge} />
       )}
-      <AskFirst isForAdmins isDanger action={t.words.delete} about={t.queues.deleteAbout(count(queue.ready))} onDo={onDelete} />
+      <AskFirst isForAdmins isDanger action={t.words.delete} about={t.queues.deleteAbout(count(queue.ready))} onDo={onDelete}>
+        {queue.stream !== undefined && <StreamLosses tenant={queue.tenant} name={queue.stream} />}
+      </AskFirst>
     </>
   );
   const badges = queue && (

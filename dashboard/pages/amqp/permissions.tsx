@@ -4,7 +4,7 @@ import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
-import { Field, textOf } from '../../parts/form.js';
+import { Field, Opened, openedOf, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Page } from '../../parts/page.js';
@@ -48,7 +48,7 @@ function VhostPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
   const list = useList('amqp-permission-list', { vhost: shownVhost }, AGAIN_MS);
   const save = async (fields: FormData, { user, vhost }: UserInVhost = userIn(fields)): Promise<string> => {
     const [configure, write, read] = RIGHTS.map((right) => textOf(fields, right));
-    await ask('amqp-permission-put', { user, vhost, configure, write, read });
+    await ask('amqp-permission-put', { user, vhost, configure, write, read, expected: expectedIn(fields) });
     list.again();
     return '';
   };
@@ -73,6 +73,7 @@ function VhostPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
         >
           {row.isImplicit && <p class="notice warning">{texts.implicitWarning}</p>}
           {patternFields(row)}
+          <Opened value={{ configure: row.configure, write: row.write, read: row.read }} />
         </AskFirst>{' '}
         <AskFirst isForAdmins isDanger action={texts.revoke} about={texts.revokeAbout(nameOf(row))} onDo={onDelete} />
       </>
@@ -108,7 +109,14 @@ function TopicPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
   const save = async (fields: FormData, row?: TopicPermissionRow): Promise<string> => {
     const { user, vhost } = row ?? userIn(fields);
     const exchange = row?.exchange ?? textOf(fields, 'exchange');
-    await ask('amqp-topic-permission-put', { user, vhost, exchange, write: textOf(fields, 'write'), read: textOf(fields, 'read') });
+    await ask('amqp-topic-permission-put', {
+      user,
+      vhost,
+      exchange,
+      write: textOf(fields, 'write'),
+      read: textOf(fields, 'read'),
+      expected: expectedIn(fields),
+    });
     list.again();
     return '';
   };
@@ -135,6 +143,7 @@ function TopicPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
           onDo={(fields) => save(fields, row)}
         >
           {patternFields(row)}
+          <Opened value={{ write: row.write, read: row.read }} />
         </AskFirst>{' '}
         {mayDelete && (
           <AskFirst
@@ -196,6 +205,11 @@ function patternColumn<Right extends (typeof RIGHTS)[number]>(right: Right): Col
         </code>
       ),
   };
+}
+
+/** The patterns that an edit began with. The forms that set a permission have none. */
+function expectedIn(fields: FormData): Record<string, string> | undefined {
+  return fields.has('expected') ? openedOf<Record<string, string>>(fields) : undefined;
 }
 
 function userIn(fields: FormData): UserInVhost {

@@ -1,11 +1,11 @@
 import type { JSX } from 'preact';
 import type { AmqpPolicy } from '../../../src/admin/questions/amqp-routing.js';
-import { ask, Problem } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
-import { Choice, Field, TextArea, Tick, textOf } from '../../parts/form.js';
+import { Choice, Field, Opened, type Outcome, openedOf, TextArea, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { Page } from '../../parts/page.js';
 import type { Column } from '../../parts/table.js';
@@ -43,24 +43,25 @@ const COLUMNS: readonly Column<AmqpPolicy>[] = [
 
 export function PoliciesPage(): JSX.Element {
   const list = useList('amqp-policy-list', { tenant: useTenant() }, AGAIN_MS);
-  const save = async (key: PolicyKey, fields: FormData): Promise<string> => {
-    await ask('amqp-policy-put', {
+  /** @param expected the values that the form was opened with; null for a new policy. */
+  const save = async (key: PolicyKey, fields: FormData, expected: Record<string, unknown> | null): Promise<Outcome> => {
+    const { text, hasWarning } = await ask('amqp-policy-put', {
       ...key,
+      expected,
       pattern: textOf(fields, 'pattern'),
       applyTo: textOf(fields, 'applyTo'),
       priority: Number(textOf(fields, 'priority')),
       definition: tableOf(fields, 'definition'),
     });
     list.again();
-    return '';
+    return hasWarning ? { warning: text } : '';
   };
-  const onCreate = async (fields: FormData): Promise<string> => {
+  const onCreate = async (fields: FormData): Promise<Outcome> => {
     const key = { tenant: textOf(fields, 'tenant') || ownTenant(), name: textOf(fields, 'name'), isOperator: fields.has('isOperator') };
-    if (await exists(key)) throw new Problem(409, t.policies.exists);
-    return await save(key, fields);
+    return await save(key, fields, null);
   };
   const actionsOf = (policy: AmqpPolicy): JSX.Element => {
-    const { tenant, name, isOperator } = policy;
+    const { tenant, name, isOperator, pattern, applyTo, priority, definition } = policy;
     const key = { tenant, name, isOperator };
     const onDelete = async (): Promise<string> => {
       await ask('amqp-policy-delete', key);
@@ -74,9 +75,10 @@ export function PoliciesPage(): JSX.Element {
           action={t.words.edit}
           submit={t.words.save}
           about={t.policies.editAbout(plainText(name))}
-          onDo={(fields) => save(key, fields)}
+          onDo={(fields) => save(key, fields, openedOf<Record<string, unknown>>(fields))}
         >
           <PolicyFields of={policy} />
+          <Opened value={{ pattern, applyTo, priority, definition }} />
         </AskFirst>{' '}
         <AskFirst isForAdmins isDanger action={t.words.delete} about={t.policies.deleteAbout(plainText(name))} onDo={onDelete} />
       </>
@@ -128,13 +130,5 @@ function PolicyFields({ of: policy }: { readonly of?: AmqpPolicy }): JSX.Element
         required
       />
     </>
-  );
-}
-
-/** Saving would replace a policy of the same name without a warning. */
-async function exists(key: PolicyKey, after = ''): Promise<boolean> {
-  const { items, next } = await ask('amqp-policy-list', { tenant: key.tenant, after });
-  return (
-    items.some(({ name, isOperator }) => name === key.name && isOperator === key.isOperator) || (next !== null && (await exists(key, next)))
   );
 }

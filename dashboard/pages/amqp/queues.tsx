@@ -3,7 +3,7 @@ import type { AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
-import { Choice, Field, FilterField, textOf } from '../../parts/form.js';
+import { Choice, Field, FilterField, type Outcome, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, rate, size } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
@@ -12,8 +12,9 @@ import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { patternOf } from '../clients/query-filter.js';
 import { TenantField } from '../streams/streams.js';
-import { AGAIN_MS, Features, QueueLink, TableField, tableOf } from './amqp-parts.js';
+import { AGAIN_MS, Features, outcomeOf, QueueLink, TableField, tableOf } from './amqp-parts.js';
 
 const COLUMNS: readonly Column<AmqpQueue>[] = [
   {
@@ -37,21 +38,27 @@ const COLUMNS: readonly Column<AmqpQueue>[] = [
 export function QueuesPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const sort = query.get('sort') ?? 'name';
-  const list = useList('amqp-queue-list', { tenant: useTenant(), match: match && `*${match}*`, sort }, AGAIN_MS);
-  const onCreate = async (fields: FormData): Promise<string> => {
-    const { text } = await ask('amqp-queue-declare', {
+  const list = useList('amqp-queue-list', { tenant: useTenant(), match: patternOf(match), sort }, AGAIN_MS);
+  const onCreate = async (fields: FormData): Promise<Outcome> => {
+    const exchange = textOf(fields, 'deadLetters');
+    const answer = await ask('amqp-queue-declare', {
       name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
-      arguments: { 'x-queue-type': textOf(fields, 'type'), ...tableOf(fields, 'arguments') },
+      arguments: {
+        'x-queue-type': textOf(fields, 'type'),
+        ...(exchange && { 'x-dead-letter-exchange': exchange }),
+        ...tableOf(fields, 'arguments'),
+      },
     });
     list.again();
-    return text;
+    return outcomeOf(answer);
   };
   const create = (
     <AskFirst isForAdmins isMain action={t.queues.create} submit={t.words.create} about={t.queues.createAbout} onDo={onCreate}>
       <Field name="name" label={t.words.name} required maxLength={255} />
       {isOfAll() && <TenantField />}
       <Choice name="type" label={t.words.type} options={Object.entries(t.queues.types)} />
+      <DeadLetterField />
       <TableField name="arguments" label={t.amqp.arguments} />
     </AskFirst>
   );
@@ -69,5 +76,13 @@ export function QueuesPage({ query }: PlaceProps): JSX.Element {
         columns={COLUMNS}
       />
     </Page>
+  );
+}
+
+function DeadLetterField(): JSX.Element {
+  const exchanges = useList('amqp-exchange-list', { tenant: useTenant() }).value?.items ?? [];
+  const names = [...new Set(exchanges.map(({ name }) => name).filter(Boolean))];
+  return (
+    <Field name="deadLetters" label={t.queues.deadLetterExchange} hint={t.queues.deadLetterHint} maxLength={255} suggestions={names} />
   );
 }

@@ -6,7 +6,7 @@ import { Choice, Field, textOf } from '../../parts/form.js';
 import { isOfAll } from '../../shell/operator.js';
 import { goTo, linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
-import { startTrace, TraceLimits } from '../traces/traces.js';
+import { startTrace, TraceLimits, TraceName } from '../traces/traces.js';
 
 const HOUR_MS = 3_600_000;
 /** The durations of a ban; 0 is permanent. */
@@ -29,7 +29,7 @@ export function ClientActions({ details, isBanned, onDone }: ClientActionsProps)
   const onBan = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
     const ban = { tenant, untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    await ask('mqtt-ban-put', { kind: 'client', value: clientId, ...ban });
+    await ask('mqtt-ban-put', { kind: 'client', value: clientId, ...ban, expected: 0 });
     onDone();
     return t.client.banned;
   };
@@ -54,13 +54,7 @@ export function ClientActions({ details, isBanned, onDone }: ClientActionsProps)
       {/* Traces record MQTT packets. */}
       {isOfAll() && client?.hasSession !== false && (
         <AskFirst action={t.traces.trace} about={t.traces.startAbout} onDo={onTrace}>
-          <Field
-            name="name"
-            label={t.traces.name}
-            required
-            maxLength={64}
-            defaultValue={clientId.replace(/[^A-Za-z0-9._-]+/g, '-').slice(0, 64)}
-          />
+          <TraceName of={clientId} />
           <TraceLimits />
         </AskFirst>
       )}

@@ -15,6 +15,10 @@ export function QueryFilter({ query, name, label }: QueryFilterProps): JSX.Eleme
 
 /** The pattern of the API for "contains the text of this filter"; empty if the filter is not set. */
 export function containing(query: URLSearchParams, name: string): string {
-  const text = query.get(name) ?? '';
-  return text === '' ? '' : `*${text}*`;
+  return patternOf(query.get(name) ?? '');
+}
+
+/** The pattern of the API that finds a text in any case; empty for an empty text. */
+export function patternOf(text: string): string {
+  return text === '' ? '' : `(?i)*${text}*`;
 }

@@ -4,7 +4,7 @@ import type { ConnectorDetails, ConnectorSaved } from '../../../src/admin/questi
 import { ask } from '../../api/ask.js';
 import type { ResponseOf } from '../../api/fields.js';
 import { AskFirst } from '../../parts/ask-first.js';
-import { Choice, Field, TextArea, Tick, textOf } from '../../parts/form.js';
+import { Choice, Field, Opened, openedOf, TextArea, Tick, textOf } from '../../parts/form.js';
 import { useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { moment } from '../../parts/numbers.js';
@@ -36,7 +36,7 @@ export function ConnectorDialog({ kind, of, onSaved }: EditProps & { readonly on
     const { from, ...request } = { ...requestOf(fields, of), shouldTest: !fields.has('skipTest') };
     const saved = await (of === undefined
       ? ask(`${kind}-create`, { ...request, from, name: textOf(fields, 'name') })
-      : ask(`${kind}-update`, { ...request, name: of.name }));
+      : ask(`${kind}-update`, { ...request, name: of.name, expected: openedOf(fields) }));
     onSaved(saved);
     return of === undefined ? saved.text : '';
   };
@@ -46,6 +46,7 @@ export function ConnectorDialog({ kind, of, onSaved }: EditProps & { readonly on
   return (
     <AskFirst isForAdmins isWide isMain={!of} {...texts} onDo={onDo}>
       <NameFields of={of} />
+      {of && <Opened value={of.revision} />}
       <DefinitionFields kind={kind} of={of} />
       <Tick name="skipTest" label={t.connectors.skipTest} />
     </AskFirst>

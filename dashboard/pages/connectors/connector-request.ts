@@ -1,6 +1,7 @@
 import type { ConnectorDetails } from '../../../src/admin/questions/connector-forms.js';
 import type { FieldsOf } from '../../api/fields.js';
 import { textOf } from '../../parts/form.js';
+import { withZone } from '../../parts/numbers.js';
 import { t } from '../../texts/texts.js';
 import { pairsOf, tenantOf } from './connector-parts.js';
 
@@ -10,6 +11,7 @@ export const OPTION_FIELD = 'option:';
 /** Turns the dialog of a connector into a request. @param before the connector that is edited. @throws Problem. */
 export function requestOf(fields: FormData, before: ConnectorDetails | undefined): Omit<FieldsOf<'sink-test'>, 'name'> {
   const given = (name: string): string | undefined => textOf(fields, name) || undefined;
+  const time = (name: string): string | undefined => withZone(textOf(fields, name)) || undefined;
   const lines = (name: string): string[] | undefined => given(name)?.split(/\r?\n/).filter(Boolean);
   const options = new Map<string, string>();
   fields.forEach((value, field) => {
@@ -30,8 +32,8 @@ export function requestOf(fields: FormData, before: ConnectorDetails | undefined
     streams: lines('streams'),
     sql: given('sql'),
     rule: given('rule'),
-    from: given('from'),
-    until: given('until'),
+    from: time('from'),
+    until: time('until'),
   };
 }
 

@@ -9,7 +9,7 @@ import { ForeignText } from '../../parts/foreign-text.js';
 import { Tick, textOf } from '../../parts/form.js';
 import { type ChartPlan, History } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { count, duration, moment, rate } from '../../parts/numbers.js';
+import { count, duration, moment, rate, withZone } from '../../parts/numbers.js';
 import { Box, Facts, type FactsProps, Page } from '../../parts/page.js';
 import { Stats } from '../../parts/stats.js';
 import { Tabs, tabOf } from '../../parts/tabs.js';
@@ -142,7 +142,7 @@ function chartsOf(kind: Kind): ChartPlan[] {
 function Controls({ of, onDone }: ConnectorProps & { readonly onDone: (text: string) => void }): JSX.Element {
   const { kind, tenant, name, state } = of;
   const order = (verb: 'pause' | 'resume' | 'reset') => async (fields: FormData) => {
-    const from = textOf(fields, 'from') || undefined;
+    const from = withZone(textOf(fields, 'from')) || undefined;
     const { text } = await ask(`${kind}-${verb}`, { name, tenant, from });
     onDone(text);
     return '';

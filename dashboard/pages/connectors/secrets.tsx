@@ -16,8 +16,8 @@ import { NameFields } from './name-fields.js';
 
 export function SecretsPage(): JSX.Element {
   const list = useList('secret-list', { tenant: useTenant() });
-  const onSet = async (fields: FormData): Promise<string> => {
-    const secret = { tenant: tenantOf(fields), value: textOf(fields, 'value'), url: textOf(fields, 'url') };
+  const onSet = async (fields: FormData, createOnly = false): Promise<string> => {
+    const secret = { createOnly, tenant: tenantOf(fields), value: textOf(fields, 'value'), url: textOf(fields, 'url') };
     const { text } = await ask('secret-set', { name: textOf(fields, 'name'), ...secret });
     list.again();
     return text;
@@ -28,7 +28,14 @@ export function SecretsPage(): JSX.Element {
     return '';
   };
   const create = (
-    <AskFirst isForAdmins isMain action={t.secrets.create} submit={t.words.save} about={t.secrets.createAbout} onDo={onSet}>
+    <AskFirst
+      isForAdmins
+      isMain
+      action={t.secrets.create}
+      submit={t.words.save}
+      about={t.secrets.createAbout}
+      onDo={(fields) => onSet(fields, true)}
+    >
       <NameFields of={undefined} />
       <ValueField />
       <Field name="url" label={t.secrets.server} hint={t.secrets.serverHint} />

@@ -6,10 +6,11 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { textOf } from '../../parts/form.js';
+import { Opened, openedOf, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Facts, Page } from '../../parts/page.js';
+import { mayChange } from '../../shell/operator.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
@@ -59,9 +60,8 @@ export function SqlRulePage({ rest }: PlaceProps): JSX.Element {
   const [saved, setSaved] = useState<RuleFindings | null>(null);
   const parent = { title: t.sqlRules.title, link: linkTo(['sql-rules']) };
   const onSave = async (fields: FormData): Promise<string> => {
-    const answer = await ask('rule-update', { name, tenant, sql: textOf(fields, 'sql') });
+    const answer = await ask('rule-update', { name, tenant, sql: textOf(fields, 'sql'), expected: openedOf(fields) }).finally(again);
     setSaved(answer);
-    again();
     return answer.text;
   };
   const onDelete = async (): Promise<string> => {
@@ -74,6 +74,7 @@ export function SqlRulePage({ rest }: PlaceProps): JSX.Element {
       <AskFirst isForAdmins isWide action={t.words.edit} submit={t.words.save} about={t.sqlRules.editAbout} onDo={onSave}>
         <NameFields of={rule} />
         <SqlEditor sql={rule.sql} />
+        <Opened value={rule.revision} />
       </AskFirst>
       <AskFirst isForAdmins isDanger action={t.words.delete} about={t.sqlRules.deleteAbout} onDo={onDelete} />
     </>
@@ -88,13 +89,15 @@ export function SqlRulePage({ rest }: PlaceProps): JSX.Element {
             <SourceText of={rule.sql} />
             <Facts facts={[[t.connectors.usedBy, <SinkLinks key={name} of={rule} />]]} />
           </Box>
-          <Box title={t.sqlRules.test}>
-            <form key={rule.sql} class="wide" onSubmit={(event) => event.preventDefault()}>
-              <NameFields of={rule} />
-              <input type="hidden" name="sql" value={rule.sql} />
-              <RuleTrial />
-            </form>
-          </Box>
+          {mayChange() && (
+            <Box title={t.sqlRules.test}>
+              <form key={rule.sql} class="wide" onSubmit={(event) => event.preventDefault()}>
+                <NameFields of={rule} />
+                <input type="hidden" name="sql" value={rule.sql} />
+                <RuleTrial />
+              </form>
+            </Box>
+          )}
         </>
       )}
     </Page>

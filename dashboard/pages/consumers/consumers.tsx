@@ -6,6 +6,7 @@ import { Page } from '../../parts/page.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { patternOf } from '../clients/query-filter.js';
 import { KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from './consumer-cells.js';
 
 const AGAIN_MS = 5000;
@@ -15,7 +16,7 @@ export function ConsumersPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const kind = query.get('kind') ?? '';
   const sort = query.get('sort') ?? 'lag';
-  const list = useList('consumer-list', { tenant: useTenant(), match: match && `*${match}*`, kind, sort }, AGAIN_MS);
+  const list = useList('consumer-list', { tenant: useTenant(), match: patternOf(match), kind, sort }, AGAIN_MS);
   const filters = (
     <>
       <FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />

@@ -12,6 +12,7 @@ import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { TenantPrefix } from '../clients/client-link.js';
+import { patternOf } from '../clients/query-filter.js';
 import { GroupLink, StreamLink } from '../streams/stream-link.js';
 import { BLOCKED_MS_MIN, listed } from './consumer-cells.js';
 import { PartialNotice } from './consumers.js';
@@ -49,7 +50,7 @@ const COLUMNS: readonly Column<TransactionRow>[] = [
 
 export function TransactionsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList('transaction-list', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
+  const list = useList('transaction-list', { tenant: useTenant(), match: patternOf(match) }, AGAIN_MS);
   return (
     <Page title={t.transactions.title} about={t.transactions.about}>
       <PartialNotice of={list.value} />

@@ -17,12 +17,12 @@ export function SchemaBindings({ of, onDone }: { readonly of: SchemaRow; readonl
   const { tenant, subject, type, streams } = of;
   const onBind = async (fields: FormData): Promise<string> => {
     const binding = { tenant, subject, action: textOf(fields, 'action'), message: textOf(fields, 'message') };
-    const { text } = await ask('schema-bind', { stream: textOf(fields, 'stream'), ...binding });
+    const { text } = await ask('schema-bind', { stream: textOf(fields, 'stream'), ...binding, keepOther: true });
     onDone();
     return text;
   };
   const onUnbind = async (stream: string): Promise<string> => {
-    await ask('schema-unbind', { stream, tenant });
+    await ask('schema-unbind', { stream, tenant, subject });
     onDone();
     return '';
   };

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { AuditRow } from '../../../src/admin/questions/audit.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { FilterField } from '../../parts/form.js';
@@ -12,7 +11,6 @@ import { t } from '../../texts/texts.js';
 
 const AGAIN_MS = 5000;
 const RECORD_LENGTH_MAX = 4000;
-const SIGN_INS = ['operator.signed-in', 'operator.refused'];
 const FAILURES = ['refused', 'failed'];
 
 /** Who did what to which object, and the outcome. A change has two records in the log, and one row here. */
@@ -31,9 +29,9 @@ export function AuditPage({ query }: PlaceProps): JSX.Element {
         columns={[
           { name: t.words.time, cell: ({ atMs }) => <span class="number">{moment(atMs)}</span> },
           { name: t.audit.who, isWide: true, cell: ({ entry }) => <Author of={entry.who} /> },
-          { name: t.audit.what, cell: actionOf },
+          { name: t.audit.what, cell: ({ action }) => capitalized(action) },
           { name: t.audit.object, isWide: true, cell: ({ entry }) => entry.about && <ForeignText of={entry.about} lengthMax={200} /> },
-          { name: t.audit.outcome, cell: (row) => <Outcome of={outcomeOf(row)} /> },
+          { name: t.audit.outcome, cell: ({ result }) => <Outcome of={result} /> },
           {
             name: t.audit.record,
             isActions: true,
@@ -66,19 +64,6 @@ function Author({ of }: { readonly of: string }): JSX.Element {
       </span>
     </>
   );
-}
-
-/** The name of a request ends with its verb: `acl-rule-put` becomes "Save access rule". */
-function actionOf({ event, entry: { what, outcome }, fields }: AuditRow): string {
-  if (SIGN_INS.includes(event)) return t.audit.signIn;
-  const words = what.split('-');
-  const verb = ('ask' in fields ? words.pop() : t.audit.eventVerbs[outcome]) ?? '';
-  const noun = t.audit.nouns[words.join('-')] ?? words.join(' ');
-  return capitalized(`${t.audit.verbs[verb] ?? verb} ${noun}`.trim());
-}
-
-function outcomeOf({ entry: { outcome } }: AuditRow): string {
-  return outcome === 'signed-in' || outcome in t.audit.eventVerbs ? t.audit.done : outcome;
 }
 
 /** `refused: wrong password` is shown as a badge and its reason. */

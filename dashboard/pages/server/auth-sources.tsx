@@ -9,8 +9,9 @@ import { Choice, Field, Form, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, duration } from '../../parts/numbers.js';
 import { Box, Page, State, type Tone } from '../../parts/page.js';
-import { isAdmin, ownTenant } from '../../shell/operator.js';
+import { isAdmin } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
+import { TenantField } from '../streams/streams.js';
 import { Fault } from './bridges.js';
 
 const AGAIN_MS = 3000;
@@ -54,14 +55,15 @@ export function AuthSourcesPage(): JSX.Element {
 function TryOut({ names }: { readonly names: readonly string[] }): JSX.Element {
   const [answer, setAnswer] = useState<AuthSourceAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const request = { tenant: ownTenant(), user: textOf(fields, 'user'), password: textOf(fields, 'password') || null };
+    const request = { tenant: textOf(fields, 'tenant'), user: textOf(fields, 'user'), password: textOf(fields, 'password') || null };
     setAnswer(await ask('auth-source-test', { name: textOf(fields, 'source'), ...request }));
     return '';
   };
   return (
     <Box title={t.authSources.test}>
-      <Form submit={t.authSources.submit} onSubmit={onSubmit}>
+      <Form submit={t.authSources.submit} onSubmit={onSubmit} onEdit={() => setAnswer(null)}>
         <Choice name="source" label={t.authSources.source} options={names.map((name) => [name, name])} />
+        <TenantField />
         <Field name="user" label={t.words.user} required />
         <Field
           name="password"

@@ -40,7 +40,7 @@ const COLUMNS: readonly Column<BackupRow>[] = [
     cell: ({ location }) => (location === '-' ? t.backups.standardOutput : <ForeignText of={location || '–'} />),
   },
   { name: t.words.type, cell: ({ kind }) => t.backups.kinds[kind] },
-  { name: t.words.size, isNumber: true, cell: ({ copiedBytes }) => size(copiedBytes) },
+  { name: t.words.size, isNumber: true, cell: ({ copiedBytes, storedBytes }) => size(storedBytes ?? copiedBytes) },
   {
     name: t.backups.duration,
     isNumber: true,

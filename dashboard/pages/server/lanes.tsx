@@ -27,6 +27,10 @@ export function Lanes({ of: { nodes, lanes } }: { readonly of: ClusterLanes }): 
 function statsOf(nodes: readonly LaneNodeRow[], lanes: readonly LaneRow[]): Stat[] {
   const unlinked = nodes.filter(({ isLinked }) => !isLinked).map(({ name }) => name);
   const lanesIn = (wanted: string): number => lanes.filter(({ state }) => state === wanted).length;
+  // A lane without a leader reports no copies, so those on linked nodes are counted.
+  const lacksCopies = ({ state, copies, copiesWanted }: LaneRow): boolean =>
+    state === 'no-leader' ? copies.filter(({ node }) => !unlinked.includes(node)).length < copiesWanted : state === 'under-replicated';
+  const short = lanes.filter(lacksCopies).length;
   const filling = lanes.flatMap(({ copies }) => copies.filter(({ state }) => state === 'filling'));
   const left = filling.reduce((sum, { copiedBytes, totalBytes }) => sum + Math.max(0, totalBytes - copiedBytes), 0);
   const ofLanes = (number: number): string => t.parts.usage(count(number), count(lanes.length));
@@ -38,7 +42,7 @@ function statsOf(nodes: readonly LaneNodeRow[], lanes: readonly LaneRow[]): Stat
       tone: unlinked.length > 0 ? 'bad' : 'plain',
     },
     { label: t.lanes.leaderless, value: ofLanes(lanesIn('no-leader')), tone: lanesIn('no-leader') > 0 ? 'bad' : 'plain' },
-    { label: t.lanes.short, value: ofLanes(lanesIn('under-replicated')), tone: lanesIn('under-replicated') > 0 ? 'warning' : 'plain' },
+    { label: t.lanes.short, value: ofLanes(short), tone: short > 0 ? 'warning' : 'plain' },
     { label: t.lanes.filling, value: count(filling.length), about: filling.length > 0 && t.lanes.leftToCopy(size(left)) },
   ];
 }

@@ -28,7 +28,7 @@ export function NodeFacts({ node }: { readonly node: NodePage }): JSX.Element {
 }
 
 /** What the node itself says about its health. */
-export function Checks({ checks }: { readonly checks: readonly NodeCheck[] }): JSX.Element {
+export function Checks({ checks }: { readonly checks: readonly Pick<NodeCheck, 'name' | 'isWell' | 'sentence'>[] }): JSX.Element {
   return (
     <Box title={t.cluster.checks}>
       <Facts

@@ -8,12 +8,13 @@ import { Page, State } from '../../parts/page.js';
 import { Prose } from '../../parts/prose.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { patternOf } from '../clients/query-filter.js';
 
 /** What the node runs with, and where each value is from. */
 export function SettingsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const isChanged = query.get('changed') === 'true';
-  const list = useList('setting-list', { match: match === '' ? '' : `*${match}*`, isChanged });
+  const list = useList('setting-list', { match: patternOf(match), isChanged });
   return (
     <Page title={t.settings.title} about={<Prose of={t.settings.about} />}>
       <List

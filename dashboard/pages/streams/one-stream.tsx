@@ -164,6 +164,19 @@ function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly
   );
 }
 
+/** What goes with the stream of an AMQP queue. It is only rendered, and so only asks, while its dialog is open. */
+export function StreamLosses({ tenant, name }: { readonly tenant: string; readonly name: string }): JSX.Element {
+  const { value: stream } = useAnswer('stream-show', { name, tenant });
+  const { value: readers } = useAnswer('consumer-list', { tenant, stream: name, limit: READERS_SHOWN });
+  return (
+    <>
+      <p class="notice warning">{t.queues.deletesStream(name, count(stream?.records))}</p>
+      <RoutingWarnings of={stream?.deletionWarnings ?? []} />
+      <AffectedReaders of={readers} />
+    </>
+  );
+}
+
 function AffectedReaders({ of }: { readonly of: ConsumerPage | null }): JSX.Element {
   return (
     <>

@@ -2,7 +2,7 @@ import type { RecordPage, RecordRow } from '../../../src/admin/questions/stream-
 
 export type Direction = 'older' | 'newer';
 
-type Part = Pick<RecordPage, 'items' | 'previous' | 'next'>;
+type Part = Pick<RecordPage, 'items' | 'previous' | 'next' | 'position'>;
 
 /** More would slow the page. */
 const ROWS_MAX = 500;
@@ -26,12 +26,21 @@ export class RecordWindow {
     return this.#parts.at(-1)?.next ?? '';
   }
 
+  /** The sum of the offsets at `next`. */
+  get position(): number {
+    return this.#parts.at(-1)?.position ?? 0;
+  }
+
+  clear(): void {
+    this.#parts.length = 0;
+  }
+
   add(part: Part, towards: Direction): void {
     const parts = this.#parts;
     const isOlder = towards === 'older';
     const end = isOlder ? 0 : parts.length - 1;
     if (part.items.length === 0 && parts.length > 0)
-      parts[end] = isOlder ? { ...parts[end], previous: part.previous } : { ...parts[end], next: part.next };
+      parts[end] = isOlder ? { ...parts[end], previous: part.previous } : { ...parts[end], next: part.next, position: part.position };
     else if (isOlder) parts.unshift(part);
     else parts.push(part);
     while (this.rows.length > ROWS_MAX) parts.splice(isOlder ? -1 : 0, 1);

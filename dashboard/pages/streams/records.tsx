@@ -39,6 +39,7 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
   const records = useRecords(wish, isTailing);
   const onSubmit = async (fields: FormData): Promise<string> => {
     replaceQuery(Object.fromEntries(['search', 'from', 'key', 'partition'].map((field) => [field, textOf(fields, field).trim()])));
+    records.again();
     return '';
   };
   const isFiltered = ['search', 'from', 'key', 'partition'].some((field) => of(field) !== '');
@@ -59,6 +60,7 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
       </Form>
       <ProblemNotice problem={records.problem} />
       <Silent of={records} />
+      {records.skipped > 0 && <p class="notice warning">{t.records.skipped(count(records.skipped), wish.key + wish.search !== '')}</p>}
       <div class="buttons">
         <span class="quiet" {...(isTailing ? {} : { role: 'status' as const })}>
           {t.records.state(count(records.rows.length), count(records.scanned), records.isBusy && !isTailing)}

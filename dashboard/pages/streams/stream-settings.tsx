@@ -1,11 +1,11 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { StreamRow, StreamRowSettings } from '../../../src/admin/questions/streams.js';
+import type { StreamPage, StreamRow, StreamRowSettings } from '../../../src/admin/questions/streams.js';
 import { ask } from '../../api/ask.js';
 import type { FieldsOf } from '../../api/fields.js';
 import { Amount, amountOf } from '../../parts/amount.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Choice, Field, Form, TextArea, Tick, textOf } from '../../parts/form.js';
+import { Choice, Field, Form, type Outcome, TextArea, Tick, textOf } from '../../parts/form.js';
 import { count, duration, size } from '../../parts/numbers.js';
 import { Box, Facts } from '../../parts/page.js';
 import { isAdmin } from '../../shell/operator.js';
@@ -129,6 +129,10 @@ export function withUnits(settings: Partial<Editable>): Pick<FieldsOf<'stream-ch
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, unitOf(name) ? `${value}${unitOf(name)}` : value]));
 }
 
+export function withWarnings(text: string, warnings: readonly string[]): Outcome {
+  return warnings.length === 0 ? text : { warning: [text, ...warnings.map(t.streams.warning)].join(' ') };
+}
+
 function editedOf(fields: FormData, before: Editable): Editable {
   return {
     ...before,
@@ -143,33 +147,39 @@ function editedOf(fields: FormData, before: Editable): Editable {
   };
 }
 
-export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow; readonly onSaved: () => void }): JSX.Element {
+export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamPage; readonly onSaved: () => void }): JSX.Element {
   const { name, tenant, partitions, filters, settings } = stream;
-  // What the form began with, or saved last. Only fields that differ from it are sent, so another operator's changes stay.
+  // What the form began with, or saved last. Only fields that differ from it are sent.
   const [saved, setSaved] = useState<Editable>({ ...settings, partitions, filters });
+  const [revision, setRevision] = useState(stream.revision);
   const [isLower, setIsLower] = useState(false);
+  const [startsCompaction, setStartsCompaction] = useState(false);
   if (stream.origin === 'settings' || !isAdmin()) return <FixedSettings of={stream} />;
   const onEdit = (fields: FormData): void => {
     const edited = editedOf(fields, saved);
+    setStartsCompaction(edited.compact && !saved.compact);
     setIsLower(LIMITS.some((limit) => (edited[limit] || Number.POSITIVE_INFINITY) < (saved[limit] || Number.POSITIVE_INFINITY)));
   };
-  const onSubmit = async (fields: FormData): Promise<string> => {
+  const onSubmit = async (fields: FormData): Promise<Outcome> => {
     const edited = editedOf(fields, saved);
     const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
     if (changes.length === 0) return words.unchanged;
-    const { warnings } = await ask('stream-change', { name, ...withUnits(Object.fromEntries(changes)), tenant });
+    const request = { name, ...withUnits(Object.fromEntries(changes)), tenant, expected: revision };
+    const answer = await ask('stream-change', request).finally(onSaved);
+    setRevision(answer.revision);
     // A retention time or a tier ends the default size limit of the stream `mqtt`.
     const stored = name === 'mqtt' ? (await ask('stream-show', { name, tenant })).settings : edited;
     setSaved({ ...edited, retention_bytes: stored.retention_bytes });
     setIsLower(false);
-    onSaved();
-    return [words.saved, ...warnings.map(t.streams.warning)].join(' ');
+    setStartsCompaction(false);
+    return withWarnings(words.saved, answer.warnings);
   };
   return (
     <Box title={t.stream.editSettings}>
       <Form submit={t.words.save} onSubmit={onSubmit} onEdit={onEdit}>
         <SettingFields of={saved} isInMemory={stream.storage === 'memory'} />
         {isLower && <p class="notice warning">{words.deletes}</p>}
+        {startsCompaction && <p class="notice warning">{words.compacts(count(stream.records))}</p>}
       </Form>
     </Box>
   );

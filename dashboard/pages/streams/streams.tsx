@@ -5,7 +5,7 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
+import { Field, FilterField, type Outcome, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, rate, size } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
@@ -15,9 +15,20 @@ import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { patternOf } from '../clients/query-filter.js';
 import { RemoteStorage } from './remote-storage.js';
 import { GroupLink, StreamLink } from './stream-link.js';
-import { basicsOf, FilterFields, PartitionsField, RetentionFields, retentionOf, TierFields, tierOf, withUnits } from './stream-settings.js';
+import {
+  basicsOf,
+  FilterFields,
+  PartitionsField,
+  RetentionFields,
+  retentionOf,
+  TierFields,
+  tierOf,
+  withUnits,
+  withWarnings,
+} from './stream-settings.js';
 
 const AGAIN_MS = 5000;
 const STORAGE_AGAIN_MS = 15_000;
@@ -57,7 +68,7 @@ const COLUMNS: readonly Column<StreamListRow>[] = [
 export function StreamsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const sort = query.get('sort') ?? 'name';
-  const list = useList('stream-list', { tenant: useTenant(), match: match && `*${match}*`, sort, activity: true }, AGAIN_MS);
+  const list = useList('stream-list', { tenant: useTenant(), match: patternOf(match), sort, activity: true }, AGAIN_MS);
   return (
     <Page title={t.streams.title} about={t.streams.about} actions={<NewStream onDone={list.again} />}>
       <List
@@ -105,7 +116,7 @@ function readersOf({ tenant, name, activity }: StreamListRow): JSX.Element | nul
 }
 
 function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
-  const onDo = async (fields: FormData): Promise<string> => {
+  const onDo = async (fields: FormData): Promise<Outcome> => {
     const stream = {
       ...withUnits({ ...basicsOf(fields), ...tierOf(fields, NO_TIER) }),
       name: textOf(fields, 'name'),
@@ -113,7 +124,7 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
     };
     const { warnings } = await ask('stream-create', stream);
     onDone();
-    return [t.streams.created(stream.name), ...warnings.map(t.streams.warning)].join(' ');
+    return withWarnings(t.streams.created(stream.name), warnings);
   };
   return (
     <AskFirst isForAdmins isMain action={t.streams.create} submit={t.words.create} about={t.streams.createAbout} onDo={onDo}>

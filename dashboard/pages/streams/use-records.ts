@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { RecordPage, RecordRow } from '../../../src/admin/questions/stream-records.js';
 import { ask, Problem } from '../../api/ask.js';
 import { numberIn } from '../../parts/form.js';
+import { withZone } from '../../parts/numbers.js';
 import { type Direction, RecordWindow } from './record-window.js';
 
 /*
@@ -25,6 +26,8 @@ export interface Records {
   readonly rows: readonly RecordRow[];
   /** Records that were looked at. */
   readonly scanned: number;
+  /** Records that were passed over to keep up with the stream. */
+  readonly skipped: number;
   readonly isBusy: boolean;
   readonly hasOlder: boolean;
   readonly problem: Problem | null;
@@ -36,11 +39,15 @@ export interface RecordsControl extends Records {
   readonly older: () => void;
   readonly newer: () => void;
   readonly stop: () => void;
+  /** Reads the same wish again from its beginning. */
+  readonly again: () => void;
 }
 
 const ROWS = 50;
 const TAIL_MS = 1000;
-const NONE: Records = { rows: [], scanned: 0, isBusy: true, hasOlder: false, problem: null, silent: [] };
+/** Following a stream shows at most this many new records at a time. */
+const TAIL_ROWS = 250;
+const NONE: Records = { rows: [], scanned: 0, skipped: 0, isBusy: true, hasOlder: false, problem: null, silent: [] };
 
 /**
  * @param wish null: not known yet.
@@ -51,20 +58,31 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
   const [records, setRecords] = useState<Records>(NONE);
   const shown = useRef(new RecordWindow());
   const asking = useRef<AbortController | null>(null);
-  const key = JSON.stringify(wish);
+  const [round, setRound] = useState(0);
+  const key = JSON.stringify([wish, round]);
 
   /** @param direction null: from the beginning of what is wanted. */
-  const read = async (direction: Direction | null): Promise<void> => {
+  const read = async (direction: Direction | 'newest' | null): Promise<void> => {
     if (wish === null) return;
     const stop = new AbortController();
     asking.current?.abort();
     asking.current = stop;
     setRecords((before) => ({ ...before, isBusy: true, problem: null }));
+    const onPage = ({ scanned, silent, silentNames }: RecordPage, skipped = 0): void => {
+      const { rows, previous } = shown.current;
+      setRecords((before) => ({
+        ...before,
+        rows,
+        scanned: before.scanned + scanned,
+        skipped: before.skipped + skipped,
+        hasOlder: previous !== null,
+        silent,
+        silentNames,
+      }));
+    };
     try {
-      await readPages(wish, direction, answersMax, shown.current, stop.signal, ({ scanned, silent, silentNames }) => {
-        const { rows, previous } = shown.current;
-        setRecords((before) => ({ ...before, rows, scanned: before.scanned + scanned, hasOlder: previous !== null, silent, silentNames }));
-      });
+      if (direction === 'newest') await readNewest(wish, shown.current, stop.signal, onPage);
+      else await readPages(wish, direction, answersMax, shown.current, stop.signal, onPage);
     } catch (error) {
       if (stop.signal.aborted) return;
       setRecords((before) => ({ ...before, problem: error instanceof Problem ? error : new Problem(1, String(error)) }));
@@ -83,7 +101,7 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
   useEffect(() => {
     if (!isTailing) return;
     const timer = setInterval(() => {
-      if (!document.hidden && asking.current === null && shown.current.next !== '') void read('newer');
+      if (!document.hidden && asking.current === null && shown.current.next !== '') void read('newest');
     }, TAIL_MS);
     return () => clearInterval(timer);
   }, [key, isTailing]);
@@ -93,24 +111,48 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
     asking.current = null;
     setRecords((before) => ({ ...before, isBusy: false }));
   };
-  return { ...records, older: () => void read('older'), newer: () => void read('newer'), stop };
+  return { ...records, older: () => void read('older'), newer: () => void read('newer'), stop, again: () => setRound(round + 1) };
+}
+
+function readPage(
+  { tenant, name, key, search, partition }: RecordsWish,
+  place: { readonly from?: string; readonly before?: string; readonly after?: string },
+  limit: number,
+  signal: AbortSignal,
+): Promise<RecordPage> {
+  return ask('stream-record-list', { tenant, name, key, search, ...place, partition: numberIn(partition), limit }, signal);
+}
+
+/** Adds the records that have arrived. If one response cannot hold them, the newest replace all rows. @throws Problem. */
+async function readNewest(
+  wish: RecordsWish,
+  shown: RecordWindow,
+  signal: AbortSignal,
+  onPage: (page: RecordPage, skipped: number) => void,
+): Promise<void> {
+  const following = await readPage(wish, { after: shown.next }, TAIL_ROWS, signal);
+  const page = following.isEnd ? following : await readPage(wish, { from: 'latest' }, TAIL_ROWS, signal);
+  const skipped = following.isEnd ? 0 : Math.max(0, page.position - shown.position - page.items.length);
+  if (!following.isEnd) shown.clear();
+  shown.add(page, 'newer');
+  onPage(page, skipped);
 }
 
 /** Answers until there are rows for a page, or nothing is left. @throws Problem. */
 async function readPages(
-  { from, partition, ...fields }: RecordsWish,
+  wish: RecordsWish,
   direction: Direction | null,
   answersMax: number,
   shown: RecordWindow,
   signal: AbortSignal,
   onPage: (page: RecordPage) => void,
 ): Promise<void> {
-  const towards = direction ?? (from === 'latest' ? 'older' : 'newer');
+  const towards = direction ?? (wish.from === 'latest' ? 'older' : 'newer');
   let found = 0;
   for (let answers = 1; ; answers += 1) {
     const isFirst = direction === null && answers === 1;
-    const place = isFirst ? { from } : towards === 'older' ? { before: shown.previous ?? '' } : { after: shown.next };
-    const page = await ask('stream-record-list', { ...fields, ...place, partition: numberIn(partition), limit: ROWS }, signal);
+    const place = isFirst ? { from: withZone(wish.from) } : towards === 'older' ? { before: shown.previous ?? '' } : { after: shown.next };
+    const page = await readPage(wish, place, ROWS, signal);
     if (signal.aborted) return;
     shown.add(page, towards);
     found += page.items.length;

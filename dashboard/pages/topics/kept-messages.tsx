@@ -1,13 +1,15 @@
 import type { JSX } from 'preact';
+import type { RetainedRow } from '../../../src/admin/questions/mqtt-retained.js';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ProtocolBadge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
+import { Opened, openedOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, duration, moment, size } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
-import { isOfAll } from '../../shell/operator.js';
+import { bytesOf, PayloadDetails } from '../../parts/payload.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
 import { QueryFilter } from '../clients/query-filter.js';
@@ -39,7 +41,7 @@ export function RetainedMessages({ tenant, query }: TopicsTabProps): JSX.Element
         {
           name: t.words.actions,
           isActions: true,
-          cell: ({ topic }) => <DeleteRetained tenant={tenant} topic={topic} onDone={list.again} />,
+          cell: (row) => <DeleteRetained of={row} onDone={list.again} />,
         },
       ]}
     />
@@ -47,18 +49,21 @@ export function RetainedMessages({ tenant, query }: TopicsTabProps): JSX.Element
 }
 
 export interface DeleteRetainedProps {
-  readonly tenant: string;
-  readonly topic: string;
+  readonly of: RetainedRow;
   readonly onDone: () => void;
 }
 
-export function DeleteRetained({ tenant, topic, onDone }: DeleteRetainedProps): JSX.Element {
-  const onDelete = async (): Promise<string> => {
-    await ask('mqtt-retained-delete', { topic, tenant });
+export function DeleteRetained({ of: { tenant, topic, receivedAtMs }, onDone }: DeleteRetainedProps): JSX.Element {
+  const onDelete = async (fields: FormData): Promise<string> => {
+    await ask('mqtt-retained-delete', { topic, tenant, receivedAtMs: openedOf(fields) });
     onDone();
     return '';
   };
-  return <AskFirst action={t.words.delete} about={t.topic.deleteRetainedAbout} isDanger onDo={onDelete} />;
+  return (
+    <AskFirst action={t.words.delete} about={t.topic.deleteRetainedAbout} isDanger onDo={onDelete}>
+      <Opened value={receivedAtMs} />
+    </AskFirst>
+  );
 }
 
 export function DelayedMessages(props: TopicsTabProps): JSX.Element {
@@ -119,6 +124,12 @@ function DelayedOfMqtt({ tenant, query }: TopicsTabProps): JSX.Element {
       keyOf={({ id }) => id}
       columns={[
         { name: words.topic, cell: ({ topic }) => <TopicLink tenant={tenant} topic={topic} /> },
+        {
+          name: t.topic.payload,
+          isWide: true,
+          cell: ({ payload, bytes }) =>
+            payload !== undefined && <PayloadDetails payload={payload} bytes={bytes} isCut={bytesOf(payload).length < bytes} />,
+        },
         { name: words.publisher, cell: ({ publisher }) => publisher !== '' && <ClientLink of={{ tenant, clientId: publisher }} /> },
         { name: t.client.qos, isNumber: true, isExtra: true, cell: ({ qos }) => qos },
         { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
@@ -127,8 +138,7 @@ function DelayedOfMqtt({ tenant, query }: TopicsTabProps): JSX.Element {
         {
           name: t.words.actions,
           isActions: true,
-          // The request names no tenant, so the server refuses it to the operators of one.
-          cell: ({ id }) => isOfAll() && <AskFirst action={words.cancel} about={words.cancelAbout} isDanger onDo={() => onCancel(id)} />,
+          cell: ({ id }) => <AskFirst action={words.cancel} about={words.cancelAbout} isDanger onDo={() => onCancel(id)} />,
         },
       ]}
     />

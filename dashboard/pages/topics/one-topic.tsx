@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { TopicDetails } from '../../../src/admin/questions/topics.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { type ChartPlan, History } from '../../parts/history.js';
@@ -74,16 +74,17 @@ function statsOf({ tenant, messagesRate, bytesRate, lastAtMs, stream, storesQos0
 
 function Retained({ tenant, topic }: { readonly tenant: string; readonly topic: string }): JSX.Element {
   // The list is asked first, because it has no error for a topic without a retained message.
-  const found = useAnswer('mqtt-retained-list', { tenant, filter: topic, limit: 1 });
-  const row = found.value?.items[0];
-  const { value } = useAnswer(row === undefined ? null : 'mqtt-retained-show', { topic, tenant });
-  const isThere = row !== undefined && value !== null;
+  const found = useAnswer('mqtt-retained-list', { tenant, filter: topic, limit: 1 }, { everyMs: AGAIN_MS });
+  const arrivedAtMs = found.value?.items[0]?.receivedAtMs;
+  const shown = useAnswer(arrivedAtMs === undefined ? null : 'mqtt-retained-show', { topic, tenant });
+  const message = arrivedAtMs === undefined ? undefined : shown.value?.message;
+  useEffect(shown.again, [arrivedAtMs]);
   return (
-    <Box title={t.topic.retained} side={isThere && <DeleteRetained tenant={tenant} topic={topic} onDone={found.again} />}>
-      {isThere ? (
+    <Box title={t.topic.retained} side={message && <DeleteRetained of={message} onDone={found.again} />}>
+      {message ? (
         <>
-          <p class="quiet">{t.topic.retainedSince(moment(row.receivedAtMs), row.qos)}</p>
-          <PayloadView payload={value.message.payload} bytes={value.message.bytes} />
+          <p class="quiet">{t.topic.retainedSince(moment(message.receivedAtMs), message.qos)}</p>
+          <PayloadView key={message.receivedAtMs} payload={message.payload} bytes={message.bytes} />
         </>
       ) : (
         <p class="quiet">{t.topic.noRetained}</p>

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import type { TraceListRow } from '../../../src/admin/questions/mqtt-traces.js';
 import { ask } from '../../api/ask.js';
+import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
@@ -9,17 +10,24 @@ import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { duration, moment, size } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
-import { ownTenant } from '../../shell/operator.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { TenantField } from '../streams/streams.js';
 
 const AGAIN_MS = 3000;
+export const TRACES_MAX = 1000;
 
 /** Packets of one client, topic or address, written down for a while. */
 export function TracesPage(): JSX.Element {
   const list = useList('mqtt-trace-list', {}, AGAIN_MS);
   const onStart = async (fields: FormData): Promise<string> => {
-    const { text } = await startTrace(textOf(fields, 'name'), textOf(fields, 'kind'), textOf(fields, 'value'), ownTenant(), fields);
+    const { text } = await startTrace(
+      textOf(fields, 'name'),
+      textOf(fields, 'kind'),
+      textOf(fields, 'value'),
+      textOf(fields, 'tenant'),
+      fields,
+    );
     list.again();
     return text;
   };
@@ -33,6 +41,7 @@ export function TracesPage(): JSX.Element {
       <Field name="name" label={t.traces.name} required maxLength={64} />
       <Choice name="kind" label={t.traces.kind} options={Object.entries(t.traces.kinds)} />
       <Field name="value" label={t.traces.value} hint={t.traces.valueHint} required />
+      <TenantField />
       <TraceLimits />
     </AskFirst>
   );
@@ -73,6 +82,19 @@ export function TracesPage(): JSX.Element {
       />
     </Page>
   );
+}
+
+/** The field for the name of a trace. It suggests a valid one that is not taken. */
+export function TraceName({ of }: { readonly of: string }): JSX.Element {
+  const taken = useAnswer('mqtt-trace-list', { limit: TRACES_MAX }).value?.items.map(({ name }) => name) ?? [];
+  const stem =
+    of
+      .replace(/[^\w.-]+/g, '-')
+      .replace(/^[._-]+/, '')
+      .slice(0, 58) || 'trace';
+  let name = stem;
+  for (let number = 2; taken.includes(name); number += 1) name = `${stem}-${number}`;
+  return <Field name="name" label={t.traces.name} required maxLength={64} defaultValue={name} />;
 }
 
 /** Fields of each trace that starts. */

@@ -12,7 +12,7 @@ export const CONNECTORS = {
     rows: 'Rows written',
     pauseAbout: 'The sink stops writing and keeps its position. Records wait in their streams, up to the limit of retention.',
     resetAbout: 'The sink begins again at this time. Going back writes rows again, and going forward skips records.',
-    deleteAbout: 'The sink and its position are deleted. The rows that it has written stay.',
+    deleteAbout: 'The sink, its position and its stream of dead letters are deleted. The rows that it has written stay.',
   },
   source: {
     title: 'Sources',
@@ -23,7 +23,7 @@ export const CONNECTORS = {
     rows: 'Messages stored',
     pauseAbout: 'The source stops taking messages and keeps its position.',
     resetAbout: 'The source forgets its position. It may then store messages again, or skip some.',
-    deleteAbout: 'The source and its position are deleted. The messages that it has stored stay.',
+    deleteAbout: 'The source, its position and its stream of dead letters are deleted. The messages that it has stored stay.',
   },
   connectors: {
     charts: { throughput: 'Throughput', read: 'Read', unread: 'Unread records', age: 'Lag in time', oldest: 'Oldest unread record' },

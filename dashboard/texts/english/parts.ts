@@ -44,6 +44,7 @@ export const PARTS = {
     rowsOf: (first: string, last: string, total: string | null) => `${first}–${last}${total === null ? '' : ` of ${total}`}`,
     cancel: 'Cancel',
     notDone: 'The server did not answer. Check whether the change was applied before you try again.',
+    conflict: 'It was changed after this form was opened, so nothing was done. Open the form again.',
     testing: 'Testing …',
     notTested: 'The server did not answer in time.',
     ago: (time: string) => `${time} ago`,

@@ -9,10 +9,10 @@ export const RULES = {
   rules: {
     title: 'Access rules',
     about: (tenant: string) =>
-      `The access control list (robust-ctl acl) for all clients of the tenant "${tenant}". The first matching rule decides. ` +
+      `The access control list (robust-ctl acl) for all clients of ${tenant === '' ? 'each tenant' : `the tenant "${tenant}"`}. The first matching rule decides. ` +
       'Once a kind of resource has a rule, everything of that kind that no rule allows is denied.',
     none: 'No access rules',
-    noneAbout: 'Every client of this tenant may use every topic, stream and consumer group.',
+    noneAbout: 'Every client may use every topic, stream and consumer group.',
     who: 'Principal',
     kinds: { user: 'User', role: 'Role', client: 'Client ID', address: 'IP address', any: 'Everyone' },
     values: { user: 'User name', role: 'Role name', client: 'Client ID', address: 'IP address or network' },

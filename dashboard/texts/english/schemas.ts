@@ -31,7 +31,7 @@ export const SCHEMAS = {
     bindings: 'Bound streams',
     noBindings: 'No stream is bound to this subject.',
     bind: 'Bind a stream',
-    bindAbout: 'New messages of the stream are checked, whatever their protocol. This replaces a binding that the stream has.',
+    bindAbout: 'New messages of the stream are checked, whatever their protocol.',
     action: 'Invalid messages',
     actions: { divert: 'Divert to another stream', refuse: 'Refuse', count: 'Store and count' },
     message: 'Message type',

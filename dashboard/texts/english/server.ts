@@ -22,6 +22,7 @@ export const SERVER = {
     webSocketEngine: 'WebSocket engine',
     tlsEngine: 'TLS engine',
     noEngine: 'none',
+    allAlarms: 'All alarms',
     checks: 'Health checks',
     overloaded: 'Overloaded',
     serves: 'Serving',
@@ -149,20 +150,6 @@ export const SERVER = {
     outcome: 'Outcome',
     unknownAuthor: 'Not recorded',
     record: 'Full record',
-    /** The last word of a request's name. */
-    verbs: { put: 'save' } as Readonly<Record<string, string>>,
-    /** Events that report a completed action, by the last part of their name. */
-    eventVerbs: {
-      written: 'save',
-      deleted: 'delete',
-      started: 'start',
-      stopped: 'stop',
-      resumed: 'resume',
-      reloaded: 'reload',
-    } as Readonly<Record<string, string>>,
-    signIn: 'Sign in',
-    done: 'done',
-    nouns: { 'acl-rule': 'access rule', group: 'consumer group', retained: 'retained message' } as Readonly<Record<string, string>>,
   },
   traces: {
     title: 'Traces',

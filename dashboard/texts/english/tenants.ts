@@ -10,7 +10,7 @@ export const TENANTS = {
     quotasAbout: 'An empty field means no limit. Quotas apply immediately.',
     edit: (name: string) => `Quotas of ${name}. An empty field means no limit.`,
     deleteAbout: (name: string) => `The tenant ${name} can only be deleted when it is empty, or together with its data.`,
-    withEverything: 'Also delete its streams, consumer groups, users, rules, sessions and retained messages',
+    withEverything: 'Also delete its streams, consumer groups, users, rules, operators, tokens, sessions and retained messages',
     messagesUnit: 'messages/s',
     quotas: {
       connections: 'Connections',
