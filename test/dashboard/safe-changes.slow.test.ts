@@ -6,6 +6,7 @@ import { AMQP_QUEUE_DECLARE, AMQP_QUEUE_SHOW } from '../../src/admin/questions/a
 import { AMQP_EXCHANGE_DECLARE } from '../../src/admin/questions/amqp-routing.js';
 import { ACL_RULES, BANS, USER_LIST, USER_PUT } from '../../src/admin/questions/mqtt-access.js';
 import { DELAYED_LIST } from '../../src/admin/questions/mqtt-delayed.js';
+import { PUBLISH } from '../../src/admin/questions/mqtt-messages.js';
 import { RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
 import { TENANTS } from '../../src/admin/questions/mqtt-rules.js';
 import { TRACE_START, TRACE_STOP } from '../../src/admin/questions/mqtt-traces.js';
@@ -257,6 +258,16 @@ test('dashboard: a filter ignores case and blanks, and its text goes when a link
   await settlesAt(() => visitor.page.locator('tbody th a').allInnerTexts(), ['MixedCase']);
   await visitor.open('Streams');
   await settlesAt(() => visitor.page.getByLabel('Filter by name').inputValue(), '');
+});
+
+test('dashboard: with all tenants selected, Enter in the search opens a topic in its own tenant', IN_BROWSER, async (context) => {
+  await askOf(node, TENANTS.put, { name: 'far' });
+  await askOf(node, PUBLISH, { tenant: 'far', topic: 'far/away', payload: 'x', qos: 1 });
+  const { page } = (await visit(context, '#/users')).visitor;
+  await page.locator('search input').fill('far/away');
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: 'far/away' }).waitFor();
+  assert.equal(new URL(page.url()).hash, '#/topics/far/far%2Faway');
 });
 
 test('dashboard: with large text no entry of the menu overlaps another', IN_BROWSER, async (context) => {
