@@ -8,7 +8,7 @@ import { t } from '../texts/texts.js';
 export type Cause = Exclude<keyof typeof t.causes, 'settings'>;
 
 const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Record<string, string>>]>> = {
-  dropping: ['clients', { sort: 'drops' }],
+  dropping: ['sessions', { sort: 'drops' }],
   refused: ['clients', { sort: 'refused' }],
   busiest: ['clients', { sort: 'messagesInRate' }],
   queues: ['clients', { sort: 'queued' }],
@@ -28,7 +28,7 @@ const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Re
 };
 
 /** The pages that an operator of one tenant may open too. */
-const OF_ONE_TENANT = ['clients', 'consumers', 'exchanges', 'queues', 'rules', 'schemas', 'streams', 'topics'];
+const OF_ONE_TENANT = ['clients', 'consumers', 'exchanges', 'queues', 'rules', 'schemas', 'sessions', 'streams', 'topics'];
 
 export function linkToCause(cause: Cause): string {
   const [page, query] = PLACES[cause];

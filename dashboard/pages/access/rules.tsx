@@ -9,7 +9,6 @@ import { plainText } from '../../parts/foreign-text.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Page } from '../../parts/page.js';
-import { ownTenant } from '../../shell/operator.js';
 import type { PlaceProps } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
@@ -37,7 +36,7 @@ export function RulesPage({ query }: PlaceProps): JSX.Element {
           { name: t.words.actions, isActions: true, cell: (rule) => <DeleteRule rule={rule} onDone={list.again} /> },
         ]}
       />
-      <TryOut tenant={tenant || ownTenant()} user="" />
+      <TryOut tenant={tenant} user="" />
     </Page>
   );
 }

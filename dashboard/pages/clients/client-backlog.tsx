@@ -28,6 +28,7 @@ export function ClientBacklog({ details }: { readonly details: ClientDetails }):
           [t.client.expiry, expiryText(session)],
         ]}
       />
+      {session.excess && <p class="notice warning">{session.excess.sentence}</p>}
     </Box>
   );
 }

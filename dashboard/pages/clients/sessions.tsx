@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
+import { Choice } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { nodeColumn } from '../../parts/node-column.js';
-import { count, duration } from '../../parts/numbers.js';
+import { count, duration, moment } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
@@ -18,15 +19,37 @@ const AGAIN_MS = 5000;
 export function SessionsPage({ query }: PlaceProps): JSX.Element {
   const match = containing(query, 'match');
   const sort = query.get('sort') ?? 'behindMs';
-  const list = useList('mqtt-session-list', { match, tenant: useTenant(), sort }, AGAIN_MS);
+  const state = query.get('state') ?? '';
+  const list = useList('mqtt-session-list', { match, tenant: useTenant(), state, sort }, AGAIN_MS);
+  const { connected, away } = t.sessions.states;
+  const filters = (
+    <>
+      <QueryFilter query={query} name="match" label={t.clients.match} />
+      <Choice
+        name="state"
+        label={t.words.state}
+        value={state}
+        options={[
+          ['', t.sessions.all],
+          ['connected', connected],
+          ['offline', away],
+        ]}
+        onChange={(chosen) => replaceQuery({ state: chosen })}
+      />
+    </>
+  );
   return (
     <Page title={t.clients.sessions} about={t.sessions.about}>
       <List
         list={list}
         caption={t.clients.sessions}
-        filters={<QueryFilter query={query} name="match" label={t.clients.match} />}
+        filters={filters}
         empty={
-          match !== '' ? t.words.noMatch : <Empty title={t.sessions.none} about={t.sessions.noneAbout} examples={['mqtt-subscribe']} />
+          match + state !== '' ? (
+            t.words.noMatch
+          ) : (
+            <Empty title={t.sessions.none} about={t.sessions.noneAbout} examples={['mqtt-subscribe']} />
+          )
         }
         keyOf={(row) => row.key}
         sort={sort}
@@ -35,8 +58,9 @@ export function SessionsPage({ query }: PlaceProps): JSX.Element {
           { name: t.words.client, sort: 'name', cell: (row) => <ClientLink of={{ ...row, protocol: 'mqtt' }} /> },
           {
             name: t.words.state,
-            cell: ({ state }) => <Badge tone={state === 'away' ? 'plain' : 'good'}>{t.sessions.states[state]}</Badge>,
+            cell: (row) => <Badge tone={row.state === 'away' ? 'plain' : 'good'}>{t.sessions.states[row.state]}</Badge>,
           },
+          { name: t.sessions.lastSeen, sort: 'lastSeen', cell: (row) => row.state === 'away' && moment(row.sinceMs) },
           { name: t.sessions.behind, sort: 'behindMs', isNumber: true, cell: (row) => duration(row.behindMs) },
           { name: t.sessions.waiting, sort: 'queued', isNumber: true, cell: waitingText },
           { name: t.sessions.inFlight, isNumber: true, isExtra: true, cell: (row) => count(row.inFlight) },

@@ -93,3 +93,13 @@ export const LAG_COLUMNS: readonly Column<ConsumerRow>[] = [
 export function keyOfConsumer({ kind, protocol, tenant, name, filter }: ConsumerRow): string {
   return JSON.stringify([kind, protocol, tenant, name, filter]);
 }
+
+/** Younger figures count as current. */
+const CURRENT_MS = 10_000;
+
+/** Says how old the backlogs of offline sessions are, which a large fleet counts seldom. It is empty if they are current. */
+export function ageText(of: { readonly sessionsAgeMs?: number | null | undefined } | null): string {
+  const ageMs = of?.sessionsAgeMs;
+  if (ageMs === null) return t.consumers.counting;
+  return (ageMs ?? 0) < CURRENT_MS ? '' : t.consumers.counted(duration(ageMs));
+}

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import type { ConsumerPage } from '../../../src/admin/questions/consumers.js';
 import { Empty } from '../../parts/empty.js';
 import { Choice, FilterField } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -7,7 +8,7 @@ import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { patternOf } from '../clients/query-filter.js';
-import { KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from './consumer-cells.js';
+import { ageText, KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from './consumer-cells.js';
 
 const AGAIN_MS = 5000;
 
@@ -29,10 +30,12 @@ export function ConsumersPage({ query }: PlaceProps): JSX.Element {
       />
     </>
   );
+  const age = ageText(list.value as ConsumerPage | null); // A list keeps the whole response.
   const none = <Empty title={t.consumers.none} about={t.consumers.noneAbout} examples={['kafka-consume']} />;
   return (
     <Page title={t.consumers.title} about={t.consumers.about}>
       <PartialNotice of={list.value} />
+      {age && <p class="notice">{age}</p>}
       <List
         list={list}
         caption={t.consumers.title}

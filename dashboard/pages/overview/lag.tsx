@@ -10,13 +10,13 @@ import type { Stat } from '../../parts/stats.js';
 import { Table } from '../../parts/table.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
-import { BLOCKED_MS_MIN, ConsumerLink, keyOfConsumer, lagText } from '../consumers/consumer-cells.js';
+import { ageText, BLOCKED_MS_MIN, ConsumerLink, keyOfConsumer, lagText } from '../consumers/consumer-cells.js';
 
 export function lagStat(consumers: ConsumerPage | null): Stat {
   return {
     label: t.overview.lag,
     value: `${consumers?.isTotalLowerBound ? '≥ ' : ''}${count(consumers?.totalLag)}`,
-    about: t.overview.lagAbout,
+    about: ageText(consumers) || t.overview.lagAbout,
     link: linkToCause('consumers'),
   };
 }
@@ -31,7 +31,7 @@ export function LaggingConsumers({ consumers: { value, problem } }: { readonly c
         caption={t.overview.behind}
         rows={value?.items.filter(({ lag }) => lag > 0) ?? null}
         keyOf={keyOfConsumer}
-        empty={t.overview.behindNobody}
+        empty={ageText(value) || t.overview.behindNobody}
         columns={[
           {
             name: t.overview.consumer,

@@ -11,11 +11,12 @@ import { ProblemNotice } from '../../parts/notice.js';
 import { count, duration, moment, rate, size, sizeRate } from '../../parts/numbers.js';
 import { Box, Page, Silent } from '../../parts/page.js';
 import { type Stat, Stats } from '../../parts/stats.js';
-import { isOfAll, ownTenant } from '../../shell/operator.js';
+import { isOfAll } from '../../shell/operator.js';
 import { goTo, linkTo } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { ActiveAlarm } from '../alarms/active-alarm.js';
+import { TenantField } from '../streams/streams.js';
 import { BusiestClients } from './busiest.js';
 import { Disk, diskStat } from './disk.js';
 import { causesOf, Drops, toneOf } from './drops.js';
@@ -146,14 +147,16 @@ function ActiveAlarms(): JSX.Element | null {
 }
 
 function WhyNot(): JSX.Element {
+  const tenant = useTenant();
   const onSubmit = async (fields: FormData): Promise<string> => {
-    goTo(linkTo(['clients', ownTenant(), textOf(fields, 'client')], { topic: textOf(fields, 'topic') }));
+    goTo(linkTo(['clients', tenant || textOf(fields, 'tenant'), textOf(fields, 'client')], { topic: textOf(fields, 'topic') }));
     return '';
   };
   return (
     <Box title={t.overview.why}>
       <p class="quiet">{t.overview.whyAbout}</p>
       <Form isInline submit={t.overview.whySubmit} onSubmit={onSubmit}>
+        {tenant === '' && <TenantField />}
         <Field name="client" label={t.overview.whyClient} required />
         <Field name="topic" label={t.overview.whyTopic} required />
       </Form>

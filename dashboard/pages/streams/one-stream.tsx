@@ -21,8 +21,10 @@ import { t } from '../../texts/texts.js';
 import { KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, lagText, NAME_COLUMN } from '../consumers/consumer-cells.js';
 import { TransactionNotices } from '../consumers/transactions.js';
 import { ProduceRecord } from './produce-record.js';
+import { Receivers } from './receivers.js';
 import { Records } from './records.js';
 import { RemoteStorage } from './remote-storage.js';
+import { SchemaFaults } from './schema-faults.js';
 import { retentionOf, StreamSettings } from './stream-settings.js';
 import { StreamBadges } from './streams.js';
 
@@ -77,6 +79,10 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
           <TransactionNotices of={stream.transactions} />
           <RoutingWarnings of={stream.warnings} />
           <Figures of={stream} readers={readers} />
+          {query.has('receivers') && <Receivers tenant={tenant} name={name} query={query} />}
+          {stream.settings.schema_subject && (
+            <SchemaFaults tenant={tenant} stream={name} subject={stream.settings.schema_subject} action={stream.settings.schema_action} />
+          )}
           <RemoteStorage of={{ stream: name, tenant }} />
           <Tabs
             label={t.stream.sections}

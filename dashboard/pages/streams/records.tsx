@@ -12,6 +12,7 @@ import { PayloadDetails } from '../../parts/payload.js';
 import { Table } from '../../parts/table.js';
 import { replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { ReceiversLink } from './receivers.js';
 import { type RecordsWish, useRecords } from './use-records.js';
 
 export interface RecordsProps {
@@ -77,7 +78,14 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
         empty={records.isBusy ? t.parts.loading : none}
         keyOf={({ partition, offset }) => `${partition} ${offset}`}
         columns={[
-          { name: t.records.place, cell: ({ partition, offset }) => `${partition} / ${offset}` },
+          {
+            name: t.records.place,
+            cell: (row) => (
+              <ReceiversLink tenant={tenant} name={name} place={row}>
+                {`${row.partition} / ${row.offset}`}
+              </ReceiversLink>
+            ),
+          },
           { name: t.words.time, cell: ({ timestampMs }) => moment(timestampMs) },
           { name: t.records.key, isWide: true, cell: (row) => <Key of={row} stream={name} /> },
           { name: t.records.value, isWide: true, cell: (row) => <Value of={row} /> },

@@ -11,6 +11,7 @@ import { mayChange } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
 import { GroupLink } from '../clients/client-backlog.js';
 import { ClientLink } from '../clients/client-link.js';
+import { ReceiversLink } from '../streams/receivers.js';
 
 const TONES: Readonly<Record<FollowAnswer['receivers'][number]['outcome'], Tone>> = {
   delivered: 'good',
@@ -34,13 +35,14 @@ export function Publish({ tenant, topic, onPublished }: PublishProps): JSX.Eleme
   if (!mayChange()) return null;
   const onSubmit = async (fields: FormData): Promise<string> => {
     const message = { tenant, topic, payload: textOf(fields, 'payload'), qos: Number(textOf(fields, 'qos')), retain: fields.has('retain') };
+    setFollowed(null);
     setFollowed(await ask('follow', message));
     onPublished();
     return '';
   };
   return (
     <Box title={t.publish.title}>
-      <Form submit={t.publish.submit} onSubmit={onSubmit}>
+      <Form submit={t.publish.submit} onSubmit={onSubmit} onEdit={() => setFollowed(null)}>
         <TextArea name="payload" label={t.topic.payload} />
         <Choice name="qos" label={t.client.qos} value="1" options={['0', '1', '2'].map((qos) => [qos, qos])} />
         <Tick name="retain" label={t.publish.retain} />
@@ -68,9 +70,13 @@ function Way({ tenant, of }: { readonly tenant: string; readonly of: FollowAnswe
         facts={[
           [
             t.publish.stored,
-            stream === null
-              ? t.publish.notStored
-              : t.publish.place(stream.name, stream.partition, count(stream.offset), duration(storedMs)),
+            stream === null ? (
+              t.publish.notStored
+            ) : (
+              <ReceiversLink key="place" tenant={tenant} name={stream.name} place={stream}>
+                {t.publish.place(stream.name, stream.partition, count(stream.offset), duration(storedMs))}
+              </ReceiversLink>
+            ),
           ],
           ...(groups.length === 0 ? [] : [[t.publish.groups, readers] as const]),
         ]}

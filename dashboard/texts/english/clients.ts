@@ -48,6 +48,8 @@ export const CLIENTS = {
     about: 'MQTT sessions, online and offline, with the messages that wait for them.',
     states: { connected: 'Online', connecting: 'Connecting', away: 'Offline' } as Readonly<Record<string, string>>,
     waiting: 'Waiting',
+    all: 'All',
+    lastSeen: 'Last seen',
     behind: 'Oldest message',
     inFlight: 'In flight',
     subscriptions: 'Subscriptions',

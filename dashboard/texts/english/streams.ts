@@ -58,6 +58,9 @@ export const STREAMS = {
     badObject: (name: string, fault: string) => `The object ${name} is ${fault}.`,
   },
   stream: {
+    schema: (subject: string, action: string) => `Schema ${subject} (${action})`,
+    invalid: 'Invalid messages',
+    noneInvalid: 'None since the broker started.',
     sections: 'Sections of the stream',
     consumers: 'Consumers',
     settings: 'Settings',
@@ -105,6 +108,18 @@ export const STREAMS = {
     compacts: (records: string) => `Of the ${records} records, compaction deletes all but the latest of each key. This cannot be undone.`,
     saved: 'Saved.',
     unchanged: 'Nothing has changed.',
+  },
+  receivers: {
+    title: (partition: number, offset: number) => `Receivers of record ${partition} / ${offset}`,
+    none: 'No MQTT session matches.',
+    states: {
+      dropped: 'Dropped',
+      withheld: 'Denied',
+      waiting: 'Waiting',
+      sent: 'Unacknowledged',
+      unknown: 'Unknown',
+      acknowledged: 'Acknowledged',
+    },
   },
   records: {
     title: 'Records',
@@ -162,6 +177,8 @@ export const STREAMS = {
     blocked: 'Blocked by a transaction',
     none: 'There are no consumers yet',
     noneAbout: 'A consumer group appears when its first member joins, an MQTT client when it subscribes with a persistent session.',
+    counting: 'Offline sessions are still being counted.',
+    counted: (time: string) => `Offline sessions were counted ${time} ago.`,
     partial: 'There are too many entries to rank them all. Filter by name or tenant to find the others.',
   },
   group: {

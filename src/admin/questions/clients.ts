@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
 import { CLIENT_SORTS } from './mqtt-clients.js';
+import { excessField } from './mqtt-sessions.js';
 import {
   type AnswerOf,
   type AskOf,
@@ -169,7 +170,7 @@ export const CLIENT_DETAILS = defineQuestion({
     assignments: z.array(groupAssignment),
     queues: z.array(consumedQueue).optional().describe('The queues and streams that an AMQP client consumes'),
     backlog: clientBacklog,
-    session: openObject({ expirySeconds: z.number().nullable(), endsAtMs: z.number().nullable() })
+    session: openObject({ expirySeconds: z.number().nullable(), endsAtMs: z.number().nullable(), excess: excessField })
       .nullable()
       .describe('The session; `expirySeconds` is null if it never expires, and `endsAtMs` unless the client is offline'),
     otherProtocols: z.array(z.string()).describe('Other protocols that have a connected client with this id'),

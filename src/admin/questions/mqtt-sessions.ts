@@ -46,13 +46,15 @@ const rankedRow: z.ZodType<SessionRow> = openObject(sessionRow);
 
 export const SESSION_LIST = openObject({ sessions: z.array(rankedRow), total: z.int(), silent: silentField });
 
+export const excessField = openObject({ messages: z.int(), sentence: z.string() })
+  .optional()
+  .describe('The waiting messages that the limits of its queue will drop when the client returns');
+
 const sessionPage = openObject({
   ...sessionRow,
   queued: z.int().describe('Messages that wait in memory; `waiting` includes them'),
   queuedBytes: z.number(),
-  excess: openObject({ messages: z.int(), sentence: z.string() })
-    .optional()
-    .describe('The waiting messages that the limits of its queue will drop when the client returns'),
+  excess: excessField,
   filters: z.array(openObject({ filter: z.string(), options: openObject({ qos: z.int() }) })),
   cursors: z.array(
     openObject({ group: z.int(), owner: z.int(), floor: z.number(), next: z.number(), taken: z.int(), isLive: z.boolean() }),

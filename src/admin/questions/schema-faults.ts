@@ -14,6 +14,7 @@ export const SCHEMA_FAULTS = defineQuestion({
           reason: z.string(),
           sample: PAYLOAD.describe('The first 512 bytes of the payload'),
           bytes: z.int().describe('Size of the whole payload'),
+          isCut: z.boolean(),
         }),
       )
       .describe('Newest first; they are kept in memory only'),

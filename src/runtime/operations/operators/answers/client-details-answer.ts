@@ -59,7 +59,10 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
       lag,
       groups.some(({ isCut }) => isCut),
     ),
-    session: session === null ? null : { expirySeconds: session.expirySeconds, endsAtMs: session.endsAtMs },
+    session:
+      session === null
+        ? null
+        : { expirySeconds: session.expirySeconds, endsAtMs: session.endsAtMs, ...(session.excess && { excess: session.excess }) },
     otherProtocols: clients.filter((client) => client !== found).map(({ summary }) => summary.protocol),
     silent,
   };

@@ -12,5 +12,10 @@ export const SCHEMA_FAULT_ANSWER: Answerer = answerer(SCHEMA_FAULTS, async (node
   if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
   const { bodies, silent } = await node.askAll('invalid-payloads', { stream: stream.id });
   const newest = bodies.flatMap(([, payloads]) => payloads.toReversed()).sort((left, right) => right.atMs - left.atMs);
-  return { faults: newest.slice(0, FAULTS_MAX).map((fault) => ({ ...fault, sample: payloadText(fault.sample) })), silent };
+  return {
+    faults: newest
+      .slice(0, FAULTS_MAX)
+      .map((fault) => ({ ...fault, sample: payloadText(fault.sample), isCut: fault.sample.length < fault.bytes })),
+    silent,
+  };
 });
