@@ -143,6 +143,7 @@ test('dashboard: the page of a stream names its schema, and shows a payload that
   await visitor.page.getByRole('link', { name: 'Schema heat (count)' }).waitFor();
   await visitor.page
     .getByRole('table', { name: 'Invalid messages' })
-    .getByRole('row', { name: /celsius.*"kelvin":300/ })
+    .getByRole('row', { name: /required property 'celsius'/ })
+    .getByText('{"kelvin":300}')
     .waitFor();
 });
