@@ -143,6 +143,19 @@ napi_value startTls(Arguments& arguments, Arrivals& arrivals, Stream& stream) {
   return arguments.isGood() ? toBoolean(arguments.env(), arrivals.startTls(stream, std::move(context))) : nullptr;
 }
 
+// (descriptor, serverWindowBits, clientWindowBits, keepsContext, messageBytesMax, memoryBytesMax)
+napi_value startDeflate(Arguments& arguments, Arrivals& arrivals, Stream& stream) {
+  DeflateOptions options{
+      .serverWindowBits = static_cast<int>(arguments.integer(1, 9, WebSocketDeflate::serverWindowBitsMax)),
+      .clientWindowBits = static_cast<int>(arguments.integer(2, 9, 15)),
+      .keepsContext = arguments.boolean(3),
+      .messageBytesMax = static_cast<uint32_t>(arguments.integer(4, 1, UINT32_MAX)),
+  };
+  uint64_t memoryBytesMax = static_cast<uint64_t>(arguments.integer(5, 0, int64_t{1} << 53));
+  arguments.require(!stream.isCompressed(), "compression was started already");
+  return arguments.isGood() ? toBoolean(arguments.env(), arrivals.startDeflate(stream, options, memoryBytesMax)) : nullptr;
+}
+
 napi_value handshakeOf(Arguments& arguments, Arrivals&, Stream& stream) {
   arguments.require(stream.tls() != nullptr, "TLS was not started");
   return arguments.isGood() ? describeHandshake(arguments.env(), *stream.tls()) : nullptr;
@@ -175,6 +188,7 @@ napi_value defineArrivals(napi_env env) {
       describe("read", method<withStream<readBytes>>),
       describe("respond", method<withStream<respond>>),
       describe("startTls", method<withStream<startTls>>),
+      describe("startDeflate", method<withStream<startDeflate>>),
       describe("interrupt", method<interrupt>),
       describe("handshakeOf", method<withStream<handshakeOf>>),
       describe("drop", method<withStream<drop>>),

@@ -57,6 +57,11 @@ bool Arrivals::startTls(Stream& stream, std::shared_ptr<const TlsContext> contex
   return entry.isInHandshake;
 }
 
+bool Arrivals::startDeflate(Stream& stream, const DeflateOptions& options, uint64_t memoryBytesMax) {
+  stream.startDeflate(WebSocketDeflate::open(options, deflateMemory_, memoryBytesMax));
+  return stream.isCompressed();
+}
+
 void Arrivals::interrupt(int fd) {
   if (entries_.count(fd) > 0) ::shutdown(fd, SHUT_RDWR);
 }

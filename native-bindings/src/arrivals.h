@@ -32,6 +32,8 @@ class Arrivals {
   bool watch(Stream& stream);
   // Reports the socket when the handshake has ended, and its complement when the handshake begins to wait for the client.
   bool startTls(Stream& stream, std::shared_ptr<const TlsContext> context);
+  // Returns false if the connections that arrived here already reserve too much of `memoryBytesMax`, wherever they are now.
+  bool startDeflate(Stream& stream, const DeflateOptions& options, uint64_t memoryBytesMax);
   // Makes a running handshake fail.
   void interrupt(int fd);
   // The caller owns the stream and its descriptor from now on.
@@ -52,6 +54,7 @@ class Arrivals {
   uv_handle_s* poll_ = nullptr;
   int epoll_ = -1;
   std::unordered_map<int, Entry> entries_;
+  DeflateMemory deflateMemory_ = std::make_shared<std::atomic<uint64_t>>(0);
   HandshakeThread thread_;
 };
 

@@ -92,6 +92,8 @@ struct alignas(64) Connection {
   Backlog pending;  // Output the kernel did not take.
 
   bool hasOutput() const { return pending.length > 0 || (stream != nullptr && stream->hasUnsent()); }
+  // Whether there is input to serve that epoll will not report.
+  bool holdsInput() const { return isHeld || (stream != nullptr && stream->hasInput()); }
   bool isLive() const { return phase == Phase::open || phase == Phase::connecting; }
   // What a peer that has hung up left in the kernel is read without a grant: there is little of it, and epoll would spin.
   bool waitsForGrant() const { return grant == InputGrant::requested && !isHungUp; }

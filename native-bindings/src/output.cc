@@ -195,7 +195,7 @@ void Output::flushPending(Connection& connection, uint32_t readyCount) {
     counters_[COUNTER_BACKLOG_BYTES] += written;
     store_.consume(connection.pending, written);
     subtractWaiting(connection, written);
-    if (isPaced) return;
+    if (isPaced || (connection.stream != nullptr && connection.stream->isCompressed())) return;
   }
 }
 

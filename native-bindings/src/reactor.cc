@@ -145,8 +145,8 @@ int64_t Reactor::adoptStream(std::unique_ptr<Stream> stream, const uint8_t* earl
     connection.carry.append(early, length);
     countReceived(connection, length, tick());
     connection.isHeld = true;
-    markReady(connection);
   }
+  if (connection.holdsInput()) markReady(connection);
   return id;
 }
 
@@ -233,14 +233,14 @@ void Reactor::admit(Connection& connection, uint8_t version, uint32_t frameBytes
   connection.version = version;
   connection.frameBytesMax = frameBytesMax;
   connection.isGated = false;
-  if (connection.isHeld) markReady(connection);
+  if (connection.holdsInput()) markReady(connection);
   output_.markDirty(connection);
 }
 
 void Reactor::setPaused(Connection& connection, bool paused) {
   if (!connection.isLive() || connection.isPaused == paused) return;
   connection.isPaused = paused;
-  if (!paused && connection.isHeld) markReady(connection);
+  if (!paused && connection.holdsInput()) markReady(connection);
   output_.markDirty(connection);
 }
 

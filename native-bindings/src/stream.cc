@@ -44,32 +44,64 @@ ssize_t failWith(int error) {
 }  // namespace
 
 uint32_t Stream::startWebSocket(uint8_t* early, uint32_t length) {
-  webSocket_.emplace();
-  return decodeFrames(early, length);
+  webSocket_.emplace(isCompressed());
+  if (!isCompressed()) return decodeFrames(early, length);
+  deflate_->hold(early, length);
+  return 0;
 }
 
 ssize_t Stream::read(uint8_t* to, uint32_t room) {
   if (hasInputEnded_) return inputError_ == 0 ? 0 : failWith(inputError_);
+  if (isCompressed() && webSocket_) return readCompressed(to, room);
+  ssize_t plaintext = receive(to, room);
+  if (plaintext < 0) return errno == 0 ? 0 : -1;
+  uint32_t payload = webSocket_ ? decodeFrames(to, static_cast<uint32_t>(plaintext)) : static_cast<uint32_t>(plaintext);
+  maybeEndWithTls();
+  return payload > 0 ? payload : failWith(plaintext == 0 ? EINPROGRESS : EAGAIN);
+}
+
+// Returns the length of the plaintext, which may be 0. After -1, errno is 0 if the input has ended in order.
+inline ssize_t Stream::receive(uint8_t* to, uint32_t room) {
   uint8_t ciphertext[ciphertextBytesMax];
   ssize_t received = tls_ ? ::recv(fd(), ciphertext, std::min(room - tlsRecordBytes, ciphertextBytesMax), MSG_DONTWAIT) : ::recv(fd(), to, room, MSG_DONTWAIT);
   if (received < 0) return received;
-  // A WebSocket that ends without a close frame has ended abnormally.
-  const int errorAtEnd = webSocket_ ? ECONNABORTED : 0;
   if (received == 0) {
     isFinished_ = true;
-    return errorAtEnd == 0 ? 0 : failWith(errorAtEnd);
+    return failWith(errorAtEnd());
   }
-  uint32_t plaintext = tls_ ? tls_->decrypt(ciphertext, static_cast<uint32_t>(received), to) : static_cast<uint32_t>(received);
-  uint32_t payload = webSocket_ ? decodeFrames(to, plaintext) : plaintext;
-  if (tls_ && tls_->state() != TlsSession::State::open) endInput(tls_->state() == TlsSession::State::failed ? EPROTO : errorAtEnd);
-  return payload > 0 ? payload : failWith(plaintext == 0 ? EINPROGRESS : EAGAIN);
+  return tls_ ? tls_->decrypt(ciphertext, static_cast<uint32_t>(received), to) : received;
+}
+
+ssize_t Stream::readCompressed(uint8_t* to, uint32_t room) {
+  if (!hasInput()) {
+    uint8_t frames[2 * tlsRecordBytes];
+    ssize_t plaintext = receive(frames, sizeof frames);
+    if (plaintext < 0) return -1;
+    deflate_->hold(frames, static_cast<uint32_t>(plaintext));
+  }
+  bool hadInput = hasInput();
+  uint32_t payload = deflate_->decode(*webSocket_, to, room);
+  afterFrames();
+  if (!hasInput()) maybeEndWithTls();
+  return payload > 0 ? payload : failWith(hadInput ? EAGAIN : EINPROGRESS);
 }
 
 uint32_t Stream::decodeFrames(uint8_t* bytes, uint32_t length) {
   uint32_t payload = webSocket_->decode(bytes, length);
+  afterFrames();
+  return payload;
+}
+
+void Stream::afterFrames() {
   answerPing();
   if (webSocket_->closeCode() != CloseCode::none) endInput(webSocket_->closeCode() == CloseCode::normal ? 0 : EPROTO);
-  return payload;
+}
+
+// A WebSocket that ends without a close frame has ended abnormally.
+int Stream::errorAtEnd() const { return webSocket_ ? ECONNABORTED : 0; }
+
+void Stream::maybeEndWithTls() {
+  if (tls_ && tls_->state() != TlsSession::State::open) endInput(tls_->state() == TlsSession::State::failed ? EPROTO : errorAtEnd());
 }
 
 // The data before the end is delivered first. The shutdown keeps the socket readable for epoll, so the next read reports the end.
@@ -83,6 +115,7 @@ void Stream::endInput(int error) {
 ssize_t Stream::write(const iovec* pieces, int count) {
   size_t total = 0;
   for (int at = 0; at < count; at++) total += pieces[at].iov_len;
+  if (isCompressed()) return writeCompressed(pieces, total);
   PieceReader source(pieces);
   uint8_t record[tlsRecordBytes];
   size_t left = total;
@@ -108,6 +141,38 @@ ssize_t Stream::write(const iovec* pieces, int count) {
     answerPing();
   }
   return writer_.error() == 0 ? static_cast<ssize_t>(total - left) : failWith(writer_.error());
+}
+
+// Bytes count as written once they are compressed, because the compressor cannot take them back. Each message is sent or kept whole.
+ssize_t Stream::writeCompressed(const iovec* pieces, size_t total) {
+  PieceReader source(pieces);
+  uint8_t plain[WebSocketDeflate::plainBytesMax];
+  uint8_t frame[frameHeaderBytesMax + WebSocketDeflate::compressedBytesMax];
+  uint8_t* const payload = frame + frameHeaderBytesMax;
+  const size_t most = std::min<size_t>(total, compressedWriteBytesMax);
+  size_t written = 0;
+  flush();
+  while (written < most && writer_.isWritable()) {
+    uint32_t length = static_cast<uint32_t>(std::min(most - written, sizeof plain));
+    source.copyTo(plain, length);
+    written += length;
+    uint32_t payloadBytes = deflate_->compress(plain, length, payload);
+    if (payloadBytes == 0) {
+      writer_.fail(EPROTO);
+      break;
+    }
+    uint8_t header[frameHeaderBytesMax];
+    uint32_t headerBytes = writeFrameHeader(header, Opcode::binary, payloadBytes);
+    header[0] |= compressedBit;
+    std::memcpy(payload - headerBytes, header, headerBytes);
+    for (const uint8_t *at = payload - headerBytes, *end = payload + payloadBytes; at < end;) {
+      uint32_t count = std::min(static_cast<uint32_t>(end - at), tls_ ? tls_->nextRecordBytes() : UINT32_MAX);
+      send(at, count);
+      at += count;
+    }
+    answerPing();
+  }
+  return writer_.error() == 0 ? static_cast<ssize_t>(written) : failWith(writer_.error());
 }
 
 int Stream::flush() {

@@ -138,6 +138,7 @@ void Reactor::serveReady(Connection& connection) {
   } else {
     readSocket(connection);
   }
+  if (connection.stream != nullptr && connection.stream->hasInput() && connection.takesInput() && !connection.waitsForGrant()) markReady(connection);
 }
 
 void Reactor::countReceived(const Connection& connection, uint32_t bytes, int32_t tick) {

@@ -53,6 +53,14 @@ uint32_t WebSocketDecoder::decode(uint8_t* bytes, uint32_t length) {
   return filled;
 }
 
+uint32_t WebSocketDecoder::lengthOfPart(uint32_t available) const { return static_cast<uint32_t>(std::clamp<uint64_t>(payloadLeft_, 1, available)); }
+
+bool WebSocketDecoder::takeEndOfCompressedMessage() {
+  if (!isCompressed_ || isInMessage_ || headerLength_ > 0) return false;
+  isCompressed_ = false;
+  return true;
+}
+
 uint32_t WebSocketDecoder::headerBytes() const { return 2 + extendedLengthBytes(header_[1] & lengthBits) + maskBytes; }
 
 void WebSocketDecoder::takeHeaderByte(uint8_t byte) {
@@ -65,7 +73,11 @@ void WebSocketDecoder::takeHeaderByte(uint8_t byte) {
 }
 
 CloseCode WebSocketDecoder::checkFirstBytes() const {
-  if ((header_[0] & reservedBits) != 0 || (header_[1] & maskedBit) == 0) return CloseCode::protocolError;
+  if ((header_[1] & maskedBit) == 0) return CloseCode::protocolError;
+  if (uint8_t reserved = header_[0] & reservedBits; reserved != 0) {
+    bool beginsMessage = opcode() == Opcode::binary || opcode() == Opcode::text;
+    if (reserved != compressedBit || !takesCompressed_ || !beginsMessage) return CloseCode::protocolError;
+  }
   bool isValid = false;
   switch (opcode()) {
     case Opcode::text: return CloseCode::unsupportedData;  // [MQTT-6.0.0-1]
@@ -86,6 +98,7 @@ void WebSocketDecoder::beginPayload() {
   bool hasHalfCode = opcode() == Opcode::close && payloadLeft_ == 1;
   if (payloadLeft_ > INT64_MAX || hasHalfCode) closeCode_ = CloseCode::protocolError;
   if (isData(opcode())) isInMessage_ = (header_[0] & finalBit) == 0;
+  if ((header_[0] & compressedBit) != 0) isCompressed_ = true;
   if (opcode() == Opcode::ping) {
     ping_.isDue = false;
     ping_.length = 0;

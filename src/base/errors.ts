@@ -105,8 +105,8 @@ export const ERROR_TABLE = {
   'RMQ-1017': {
     title: 'WebSocket engine is not available',
     cause:
-      'The engine "native" needs the native transport, and native TLS for wss. The engine "uws" needs the package uWebSockets.js, which you install yourself.',
-    cure: 'Set engine = "auto" for the listener, as in mqtt.ws.engine, or install uWebSockets.js as docs/websocket.md describes',
+      'The engine "native", which compression requires, needs the native transport, and native TLS for wss. The engine "uws" needs the package uWebSockets.js, which you install yourself.',
+    cure: 'Set engine = "auto" for the listener, as in mqtt.ws.engine, and compression = false, or install uWebSockets.js as docs/websocket.md describes',
   },
   'RMQ-1018': {
     title: 'journal cannot be opened',

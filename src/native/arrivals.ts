@@ -59,6 +59,18 @@ export interface NativeArrivals {
    * the client. Returns false if the system refused the thread.
    */
   startTls(descriptor: number, context: NativeTlsContext): boolean;
+  /**
+   * Turns on permessage-deflate for the WebSocket that the socket becomes. Returns false if that would take the connections that have
+   * arrived here above `memoryBytesMax`, or if the runtime exports no zlib.
+   */
+  startDeflate(
+    descriptor: number,
+    serverWindowBits: number,
+    clientWindowBits: number,
+    keepsContext: boolean,
+    messageBytesMax: number,
+    memoryBytesMax: number,
+  ): boolean;
   /** Makes a running handshake fail. */
   interrupt(descriptor: number): void;
   handshakeOf(descriptor: number): NativeHandshake;

@@ -70,6 +70,10 @@ const WEB_FIELDS = {
       'Origins of the web pages that may connect besides local pages; empty: all, but they must log in unless security.profile is open',
     ),
   behind_proxy: z.boolean().default(false).describe('Take the client address from X-Forwarded-For, if the peer is in proxy_trusted'),
+  compression: z
+    .boolean()
+    .default(false)
+    .describe('Compress the messages of clients that offer permessage-deflate; needs the native engine'),
   engine: z
     .enum(['auto', 'native', 'uws', 'ws'])
     .default('auto')
@@ -220,6 +224,9 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
   if (kind !== 'ws' && kind !== 'wss') {
     if (listener.origins.length > 0) faults.push(['origins', 'applies only to the kinds ws and wss']);
     if (listener.behind_proxy) faults.push(['behind_proxy', 'applies only to the kinds ws and wss']);
+    if (listener.compression) faults.push(['compression', 'applies only to the kinds ws and wss']);
+  } else if (listener.compression && (listener.engine === 'ws' || listener.engine === 'uws')) {
+    faults.push(['compression', 'requires engine = "auto" or "native"']);
   }
   faults.push(...faultsOfTlsFields(listener));
   if (listener.chain !== '' && listener.cert === '') faults.push(['chain', 'requires cert']);

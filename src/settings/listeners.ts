@@ -29,7 +29,7 @@ export const DEFAULT_NAMES: readonly string[] = [
   'rocketmq.grpc',
 ];
 
-const NO_WEB: WebListenerSettings = { path: '/mqtt', engine: 'auto', origins: [], behind_proxy: false };
+const NO_WEB: WebListenerSettings = { path: '/mqtt', engine: 'auto', origins: [], behind_proxy: false, compression: false };
 const NO_TLS: TlsListenerSettings = {
   cert: '',
   key: '',

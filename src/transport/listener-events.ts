@@ -74,6 +74,11 @@ export class ListenerEvents {
     this.#warn('websocket.refused', 'websocket', `a WebSocket was refused: ${cause}`, address);
   }
 
+  onCompressionDeclined(address: string): void {
+    const sentence = 'a WebSocket is served without compression, because the memory for it is used up; see docs/websocket.md';
+    this.#warn('websocket.uncompressed', 'memory', sentence, address);
+  }
+
   #warn(event: string, reason: string, sentence: string, address: string): void {
     const kind = `${event} ${reason}`;
     const log = this.#logsByKind.get(kind) ?? new RateLimitedLog(this.#log, { monotonicMs: this.#nowMs }, LOG_RATE);

@@ -7,7 +7,7 @@ import { CarriedConnections } from '../../src/transport/carried-connections.js';
 import { ListenerEvents } from '../../src/transport/listener-events.js';
 import { Arrivals } from '../../src/transport/native/arrivals.js';
 import { NativeAcceptor } from '../../src/transport/native/native-acceptor.js';
-import { NativeGate } from '../../src/transport/native/native-gate.js';
+import { type CompressionLimits, NativeGate } from '../../src/transport/native/native-gate.js';
 import { NativeTransport } from '../../src/transport/native/native-transport.js';
 import type { ConnectionId, ConnectionOptions, PeerFacts } from '../../src/transport/ports.js';
 import { ProxyGate, ProxyRules } from '../../src/transport/proxy-gate.js';
@@ -51,6 +51,7 @@ export interface GateRigOptions {
   readonly material: TlsMaterial | null;
   readonly tls?: Partial<TlsGateOptions>;
   readonly hasWebSocket?: boolean;
+  readonly compression?: () => CompressionLimits;
   /** The addresses that may send the PROXY header, which is then required. */
   readonly proxies?: readonly string[];
   readonly transport?: UnderTestOptions;
@@ -137,7 +138,7 @@ export class GateRig {
       proxy: this.#proxy,
       tls,
       takesPlainText: false,
-      webSocket: this.options.hasWebSocket ? { rules, timeoutMs: STEP_TIMEOUT_MS } : null,
+      webSocket: this.options.hasWebSocket ? { rules, timeoutMs: STEP_TIMEOUT_MS, compression: this.options.compression ?? null } : null,
       connection: this.connectionOptions,
       events: this.#events,
       nowMs: () => this.#nowMs,

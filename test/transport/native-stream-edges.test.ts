@@ -8,7 +8,7 @@ import { GateRig, type GateRigOptions, STEP_TIMEOUT_MS } from './gate-rig.js';
 import { CONNECT, PINGREQ, publish, u16 } from './mqtt-bytes.js';
 import { Probe } from './probe.js';
 import { clientFrame } from './websocket/client-frame.js';
-import { FRAME, streamListeners, UPGRADE_REQUEST, WireClient } from './wire-client.js';
+import { FRAME, payloadsOf, streamListeners, UPGRADE_REQUEST, WireClient } from './wire-client.js';
 
 skipFileIf(withoutOpenssl());
 
@@ -39,19 +39,6 @@ function start(context: TestContext, listener: GateRigOptions, options: Partial<
 
 function inputOf(probe: Probe, { connection }: WireClient): Buffer {
   return Buffer.concat(probe.rowsOf(connection).map((row) => row.bytes));
-}
-
-/** Returns the payloads of the broker's frames that have this first byte. */
-function payloadsOf(bytes: Buffer, firstByte: number): Buffer[] {
-  const payloads: Buffer[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const short = bytes[at + 1];
-    const [header, length] =
-      short === 127 ? [10, bytes.readUInt32BE(at + 6)] : short === 126 ? [4, bytes.readUInt16BE(at + 2)] : [2, short];
-    if (bytes[at] === firstByte) payloads.push(bytes.subarray(at + header, at + header + length));
-    at += header + length;
-  }
-  return payloads;
 }
 
 for (const [name, listener] of Object.entries(LISTENERS)) {

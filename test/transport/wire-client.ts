@@ -16,6 +16,25 @@ export const UPGRADE_REQUEST: Buffer = Buffer.from(
     'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n',
 );
 
+/** The same request with Chromium's offer of compression. */
+const DEFLATE_REQUEST = Buffer.concat([
+  UPGRADE_REQUEST.subarray(0, -2),
+  Buffer.from('Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n\r\n'),
+]);
+
+/** Returns the payloads of the broker's frames that have this first byte. */
+export function payloadsOf(bytes: Buffer, firstByte: number): Buffer[] {
+  const payloads: Buffer[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const short = bytes[at + 1];
+    const [header, length] =
+      short === 127 ? [10, bytes.readUInt32BE(at + 6)] : short === 126 ? [4, bytes.readUInt16BE(at + 2)] : [2, short];
+    if (bytes[at] === firstByte) payloads.push(bytes.subarray(at + header, at + header + length));
+    at += header + length;
+  }
+  return payloads;
+}
+
 /** Returns a listener for each kind of stream that the reactor has. */
 export function streamListeners(): Record<'TLS' | 'WebSocket' | 'WSS', GateRigOptions> {
   const authority = new TestAuthority('root');
@@ -35,6 +54,8 @@ export function clientHello(): Promise<Buffer> {
 export class WireClient {
   readonly tcp: Socket;
   connection: ConnectionId = -1;
+  /** Whether the broker has accepted compression, which the client offers to a listener that has it. */
+  isCompressed = false;
   readonly #hasWebSocket: boolean;
   readonly #tls: TLSSocket | null = null;
   #received: Buffer[] = [];
@@ -49,9 +70,10 @@ export class WireClient {
       isSecure = true;
     });
     if (client.#hasWebSocket) {
-      (client.#tls ?? client.tcp).write(Buffer.concat([UPGRADE_REQUEST, early]));
+      (client.#tls ?? client.tcp).write(Buffer.concat([rig.options.compression === undefined ? UPGRADE_REQUEST : DEFLATE_REQUEST, early]));
       await eventually('the response has arrived', () => client.received.includes('\r\n\r\n'));
       assert.match(client.received.toString('latin1'), /^HTTP\/1.1 101 /);
+      client.isCompressed = client.received.includes('Sec-WebSocket-Extensions: permessage-deflate');
       client.#received = [client.received.subarray(client.received.indexOf('\r\n\r\n') + 4)];
     }
     await eventually('the connection is open', () => isSecure && rig.opened.length > before);

@@ -12,9 +12,17 @@ import type { TlsMaterial } from '../tls/material.js';
 import { nativeContextOf } from '../tls/native-context.js';
 import { parseDerCertificate, peerCertificateOf } from '../tls/peer-certificate.js';
 import type { TlsGateOptions } from '../tls/tls-gate.js';
+import type { DeflateAgreement } from '../websocket/deflate-offer.js';
 import { HEADER_BYTES_MAX } from '../websocket/engine.js';
 import { answerUpgrade, refusalText, type UpgradeRules } from '../websocket/upgrade.js';
 import type { ArrivalHandler, Arrivals } from './arrivals.js';
+
+export interface CompressionLimits {
+  /** The longest message of a client, after inflating. */
+  readonly messageBytesMax: number;
+  /** Memory for all compressing connections that this shard has accepted, on any listener. */
+  readonly memoryBytesMax: number;
+}
 
 /** The steps that a listener does not have are null. */
 export interface NativeGateOptions {
@@ -22,7 +30,12 @@ export interface NativeGateOptions {
   readonly tls: TlsGateOptions | null;
   /** Whether a client of a TLS listener may also speak plain text. */
   readonly takesPlainText: boolean;
-  readonly webSocket: { readonly rules: UpgradeRules; readonly timeoutMs: number } | null;
+  readonly webSocket: {
+    readonly rules: UpgradeRules;
+    readonly timeoutMs: number;
+    /** Returns the limits for a new connection, which a reload may change. Null if the listener does not compress. */
+    readonly compression: (() => CompressionLimits) | null;
+  } | null;
   readonly connection: ConnectionOptions;
   readonly events: ListenerEvents;
   readonly nowMs: () => number;
@@ -305,13 +318,31 @@ class Arrival implements ArrivalHandler, HandshakeCandidate {
   #answerRequest(bytes: Buffer, headBytes: number): void {
     const { webSocket } = this.#options;
     assert(webSocket !== null, 'only a WebSocket listener reads requests');
-    const { response, peer } = answerUpgrade(bytes.toString('latin1', 0, headBytes), webSocket.rules, this.#peer);
+    const { rules, compression } = webSocket;
+    const startDeflate =
+      compression === null ? null : (agreement: DeflateAgreement): boolean => this.#startDeflate(agreement, compression());
+    const { response, peer } = answerUpgrade(bytes.toString('latin1', 0, headBytes), rules, this.#peer, startDeflate);
     if (peer === null) {
       this.#endWith(response);
       return;
     }
     this.#arrivals.sockets.respond(this.#descriptor, Buffer.from(response, 'latin1'), false);
     this.#open(peer, bytes.subarray(headBytes));
+  }
+
+  #startDeflate({ serverWindowBits, clientWindowBits, keepsContext }: DeflateAgreement, limits: CompressionLimits): boolean {
+    const { sockets } = this.#arrivals;
+    const { messageBytesMax, memoryBytesMax } = limits;
+    const isStarted = sockets.startDeflate(
+      this.#descriptor,
+      serverWindowBits,
+      clientWindowBits,
+      keepsContext,
+      messageBytesMax,
+      memoryBytesMax,
+    );
+    if (!isStarted) this.#options.events.onCompressionDeclined(this.#peer.address);
+    return isStarted;
   }
 
   #refuseRequest(status: string, cause: string): void {

@@ -12,10 +12,14 @@ export interface WsEngineChoice {
 /**
  * Decides on the main thread which engine serves a listener on every shard. `auto` never takes uWebSockets.js, which cannot pause a sender.
  * @param whyNotNative null if the native reactor can serve the listener.
- * @throws BrokerError RMQ-1017 if the listener names an engine that cannot run.
+ * @throws BrokerError RMQ-1017 if the listener names an engine that cannot run, or needs the native one for compression.
  */
 export async function chooseWsEngine(
-  { name, engine }: { readonly name: string; readonly engine: WsEngineChoice['kind'] | 'auto' },
+  {
+    name,
+    engine,
+    compression,
+  }: { readonly name: string; readonly engine: WsEngineChoice['kind'] | 'auto'; readonly compression?: boolean },
   whyNotNative: string | null,
 ): Promise<WsEngineChoice> {
   if (engine === 'ws') return { kind: 'ws', reason: 'ws, as set for the listener' };
@@ -26,6 +30,7 @@ export async function chooseWsEngine(
   }
   if (whyNotNative === null) return { kind: 'native', reason: 'native' };
   if (engine === 'native') throw new BrokerError('RMQ-1017', `(engine = "native" of ${name}): ${whyNotNative}`);
+  if (compression === true) throw new BrokerError('RMQ-1017', `(compression = true of ${name} needs the native engine): ${whyNotNative}`);
   return { kind: 'ws', reason: `ws, because ${whyNotNative}` };
 }
 

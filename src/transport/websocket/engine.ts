@@ -6,8 +6,8 @@ import type { UpgradeRules } from './upgrade.js';
 /*
   The port of the two WebSocket libraries: uws-engine.ts (uWebSockets.js) and ws-engine.ts (ws). The third engine is part of the native reactor.
 
-  All engines leave the HTTP request to upgrade.ts. They take only binary messages, do not compress, and have no idle timeout besides
-  MQTT's keep-alive.
+  All engines leave the HTTP request to upgrade.ts. They take only binary messages, and have no idle timeout besides MQTT's keep-alive.
+  Only the native engine compresses.
 */
 
 export type WsEngineKind = 'uws' | 'ws';
@@ -27,7 +27,7 @@ export const UWS_HEADER_BYTES_VARIABLE = 'UWS_HTTP_MAX_HEADERS_SIZE';
 
 /**
  * The longest message of uWebSockets.js, which assembles whole messages. A message may hold many packets [MQTT-6.0.0-2], so the limit of
- * a packet does not apply. The other engines have no limit.
+ * a packet does not apply. The other engines have no limit, except for the inflated size of a compressed message.
  */
 export const MESSAGE_BYTES_MAX: number = 16 * 1024 * 1024;
 

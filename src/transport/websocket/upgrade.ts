@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type IpNetwork, parseNetwork } from '../../base/ip-network.js';
 import type { PeerFacts } from '../ports.js';
+import { chooseDeflate, type DeflateAgreement } from './deflate-offer.js';
 import { clientOf } from './forwarded-for.js';
 import { isTrustedOrigin, normalOrigin, ORIGIN_LENGTH_MAX, type TrustedOrigins } from './page-origin.js';
 
@@ -70,9 +71,15 @@ export function upgradeRulesOf(settings: UpgradeSettings, onRefused: UpgradeRule
 /**
  * Answers a request for an engine that has no HTTP parser. It never throws, and its result holds no slice of `head`.
  * @param head the request line and all headers, as Latin-1 text.
+ * @param startDeflate is called if an accepted client offers compression, and returns whether the connection gets it.
  * @returns the whole HTTP response, and the facts about the client, which are null for a refusal.
  */
-export function answerUpgrade(head: string, rules: UpgradeRules, peer: PeerFacts): { response: string; peer: PeerFacts | null } {
+export function answerUpgrade(
+  head: string,
+  rules: UpgradeRules,
+  peer: PeerFacts,
+  startDeflate: ((agreement: DeflateAgreement) => boolean) | null = null,
+): { response: string; peer: PeerFacts | null } {
   const request = parseHead(head);
   if (request === null) return { response: refusalText(refuse(rules, peer, BAD_REQUEST, 'the request is not valid HTTP')), peer: null };
   const decision = decideUpgrade(request, rules, peer);
@@ -80,9 +87,11 @@ export function answerUpgrade(head: string, rules: UpgradeRules, peer: PeerFacts
   const accept = createHash('sha1')
     .update(`${request.header('sec-websocket-key')}${KEY_SUFFIX}`)
     .digest('base64');
+  const deflate = startDeflate === null ? null : chooseDeflate(request.header('sec-websocket-extensions'));
+  const extensions = deflate !== null && startDeflate?.(deflate) ? `Sec-WebSocket-Extensions: ${deflate.response}\r\n` : '';
   const response =
     'HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n' +
-    `Sec-WebSocket-Accept: ${accept}\r\nSec-WebSocket-Protocol: ${decision.subProtocol}\r\n\r\n`;
+    `Sec-WebSocket-Accept: ${accept}\r\nSec-WebSocket-Protocol: ${decision.subProtocol}\r\n${extensions}\r\n`;
   return { response, peer: decision.peer };
 }
 

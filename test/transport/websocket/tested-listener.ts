@@ -38,7 +38,7 @@ function openNative(transport: Transport, { upgradeRules, connection, onOpen }: 
     proxy: null,
     tls: null,
     takesPlainText: false,
-    webSocket: { rules: upgradeRules, timeoutMs: 10_000 },
+    webSocket: { rules: upgradeRules, timeoutMs: 10_000, compression: null },
     connection,
     events: new ListenerEvents(new Float64Array(0), SILENT_LOGGER, () => 0),
     nowMs: () => 0,

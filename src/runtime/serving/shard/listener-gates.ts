@@ -6,7 +6,7 @@ import { wayInOf } from '../../../telemetry/metrics/way-in.js';
 import { CarriedConnections } from '../../../transport/carried-connections.js';
 import { ListenerEvents } from '../../../transport/listener-events.js';
 import { Arrivals } from '../../../transport/native/arrivals.js';
-import { NativeGate } from '../../../transport/native/native-gate.js';
+import { type CompressionLimits, NativeGate } from '../../../transport/native/native-gate.js';
 import { NativeTransport } from '../../../transport/native/native-transport.js';
 import type { ConnectionId, ConnectionOptions, PeerAddress, PeerFacts } from '../../../transport/ports.js';
 import { ProxyGate, ProxyRules } from '../../../transport/proxy-gate.js';
@@ -22,6 +22,7 @@ import { type UpgradeRules, upgradeRulesOf } from '../../../transport/websocket/
 import { WebSocketListener } from '../../../transport/websocket/websocket-listener.js';
 import { rulesOf } from '../../core/tls/check-material.js';
 import { HandshakeLimits } from './handshake-limits.js';
+import { compressionBudget } from './memory-budgets.js';
 import type { ListenerHandOver, ShardHandOver } from './orders.js';
 import type { ShardParts } from './parts.js';
 
@@ -89,11 +90,12 @@ export class ListenerGates {
     if (!hasSteps || !(transport instanceof NativeTransport) || engine === 'uws' || engine === 'ws') return null;
     if (tls !== null && chooseTlsEngine(this.#handOver.settings.runtime.tls_engine, transport.kind).kind === 'node') return null;
     this.#arrivals ??= new Arrivals(transport);
+    const compression = definition.compression ? (): CompressionLimits => this.#compressionLimits() : null;
     const native = new NativeGate(this.#arrivals, {
       proxy,
       tls,
       takesPlainText: definition.takesPlainText === true,
-      webSocket: engine === null ? null : { rules: upgradeRules, timeoutMs: tls?.handshakeTimeoutMs ?? UPGRADE_MS_MAX },
+      webSocket: engine === null ? null : { rules: upgradeRules, timeoutMs: tls?.handshakeTimeoutMs ?? UPGRADE_MS_MAX, compression },
       connection: this.optionsOf(definition),
       events,
       nowMs: () => clock.monotonicMs(),
@@ -115,14 +117,13 @@ export class ListenerGates {
     // uWebSockets.js must not begin to listen when the process ends.
     if (engine !== null && (!isByItself || cells.beginMustClose(this.#handOver.shard))) {
       const descriptor = isByItself ? BY_ADDRESS : BY_OTHERS;
-      const messageBytesMax = Math.max(MESSAGE_BYTES_MAX, this.#handOver.settings.mqtt.packet_bytes_max);
       web = await WebSocketListener.open(transport, {
         kind: engine,
         host,
         port,
         descriptor,
         upgradeRules,
-        messageBytesMax,
+        messageBytesMax: this.#messageBytesMax(),
         connection,
         onOpen,
       });
@@ -188,6 +189,15 @@ export class ListenerGates {
     const attached = carried.attach(carrier);
     if (attached !== null) carrier.start(attached);
     socket.resume();
+  }
+
+  #compressionLimits(): CompressionLimits {
+    const { settings, peers } = this.#handOver;
+    return { messageBytesMax: this.#messageBytesMax(), memoryBytesMax: compressionBudget(settings, peers.length) };
+  }
+
+  #messageBytesMax(): number {
+    return Math.max(MESSAGE_BYTES_MAX, this.#handOver.settings.mqtt.packet_bytes_max);
   }
 
   #stepsOf({ definition, engine }: ListenerHandOver): Steps {

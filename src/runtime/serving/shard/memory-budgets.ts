@@ -8,6 +8,7 @@ const MEMORY_SHARE = 0.9;
 const INPUT_SHARE = 1 / 16;
 const OUTPUT_SHARE = 1 / 10;
 const BACKLOG_SHARE = 1 / 16;
+const COMPRESSION_SHARE = 1 / 16;
 /** Clients of a shard are still served if the limit is set below what the process needs to start. */
 const BUDGET_BYTES_MIN = 4 * MIB;
 const BARE_SHARD_BYTES = 128 * MIB;
@@ -34,6 +35,11 @@ export function shardBudgets(settings: Settings, shards: number): ShardBudgets {
     outputBytes: bytesOf(OUTPUT_SHARE),
     backlogBytes: bytesOf(BACKLOG_SHARE),
   };
+}
+
+/** Bytes for the WebSocket compression of the connections that one shard accepts. */
+export function compressionBudget(settings: Settings, shards: number): number {
+  return Math.floor((memoryMaxBytes(settings) * COMPRESSION_SHARE) / shards);
 }
 
 /** Bytes that the journal of one shard may take. */
