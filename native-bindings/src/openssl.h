@@ -58,6 +58,7 @@ using PskCallback = unsigned (*)(SSL*, const char*, uint8_t*, unsigned);
   X(int, SSL_CTX_set_num_tickets, (SSL_CTX*, size_t)) \
   X(uint64_t, SSL_CTX_set_options, (SSL_CTX*, uint64_t)) \
   X(int, SSL_CTX_set_session_id_context, (SSL_CTX*, const uint8_t*, unsigned)) \
+  X(long, SSL_CTX_set_timeout, (SSL_CTX*, long)) \
   X(void, SSL_CTX_set_verify, (SSL_CTX*, int, void*)) \
   X(int, SSL_CTX_use_PrivateKey, (SSL_CTX*, EVP_PKEY*)) \
   X(int, SSL_CTX_use_certificate, (SSL_CTX*, X509*)) \

@@ -75,6 +75,8 @@ bool TlsContext::setProtocol(SSL_CTX* context) {
 // Sessions resume by tickets alone, which every shard can read. A resumed session would not name its pre-shared key, so a listener
 // that has such keys issues no tickets.
 bool TlsContext::setResumption(SSL_CTX* context) {
+  constexpr long ticketLifetimeSeconds = 7 * 24 * 3600;  // See src/transport/tls/material.ts.
+  SSL_CTX_set_timeout(context, ticketLifetimeSeconds);
   bool issuesTickets = options_.preSharedKeys.empty();
   if (!issuesTickets) SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, nullptr);

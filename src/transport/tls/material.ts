@@ -5,6 +5,13 @@ import { withOpenSslNames } from './ciphers.js';
 
 export type TlsVersion = '1.2' | '1.3';
 
+export const TICKET_KEYS_BYTES = 48;
+/**
+ * The longest that TLS 1.3 allows. A device gets its ticket when it connects, so OpenSSL's two hours would be over long before the next
+ * restart. native-bindings/src/tls-context.cc has the same value.
+ */
+export const TICKET_LIFETIME_SECONDS: number = 7 * 24 * 3600;
+
 /** A certificate with its chain, and its private key: PEM. */
 export interface KeyPair {
   readonly cert: string;
@@ -21,7 +28,7 @@ export interface TlsMaterial extends KeyPair {
   readonly byServerName: readonly (KeyPair & { readonly host: string })[];
   /** Keys of clients that show no certificate, by their identity. Empty: TLS with pre-shared keys is not offered. */
   readonly preSharedKeys: ReadonlyMap<string, Uint8Array>;
-  /** 48 random bytes, the same on every shard: a client that comes back resumes on any of them. New with every change of the files. */
+  /** The same on every shard, so a client that comes back resumes on any of them. They change with the files, and once a week. */
   readonly ticketKeys: Uint8Array;
 }
 
@@ -78,6 +85,7 @@ export function contextOptionsOf(
     dhparam: 'auto',
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (hasKeys ? constants.SSL_OP_NO_TICKET : 0),
     sessionIdContext: 'robustmq',
+    sessionTimeout: TICKET_LIFETIME_SECONDS,
     ticketKeys: Buffer.from(material.ticketKeys),
   };
 }

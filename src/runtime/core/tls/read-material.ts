@@ -7,14 +7,12 @@ import { blocksOf, checkPair, type PemKind, readPem } from '../../../base/pem-fi
 import type { ListenerDefinition } from '../../../settings/listeners.js';
 import type { GrpcTlsSettings } from '../../../settings/metadata-schema.js';
 import { isIssuedBy } from '../../../transport/tls/authorities.js';
-import type { KeyPair, TlsMaterial } from '../../../transport/tls/material.js';
+import { type KeyPair, TICKET_KEYS_BYTES, type TlsMaterial } from '../../../transport/tls/material.js';
 import { parsePskFile } from '../../../transport/tls/psk-file.js';
 import { RevocationList } from '../../../transport/tls/revocation-list.js';
 import { type FileFlaw, flawsOfAuthorities, flawsOfBlocks, flawsOfChain } from './file-flaws.js';
 
 /* Files of certificates and keys, read and checked one by one, so that the operator hears which of them is wrong, and how. */
-
-const TICKET_KEYS_BYTES = 48;
 
 /** Certificate and key of the port by which nodes reach each other: PEM. */
 export interface PeerFiles extends KeyPair {

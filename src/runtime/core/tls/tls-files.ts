@@ -10,6 +10,7 @@ import { checkMaterial } from './check-material.js';
 import { authorityPathOf, developmentPair, renewalOf } from './development-authority.js';
 import type { FileFlaw } from './file-flaws.js';
 import { type PeerFiles, readMaterial, readPeerFiles } from './read-material.js';
+import type { TicketSecret } from './ticket-secret.js';
 
 /** Name of the listener in `reload` and metrics. */
 const GRPC = 'grpc.tls';
@@ -63,6 +64,8 @@ export class TlsFiles {
   readonly #dataPath: string;
   readonly #log: Logger;
   readonly #engine: TlsEngineChoice['kind'];
+  /** Without it, each listener has random ticket keys and nothing is written. */
+  readonly #tickets: TicketSecret | null;
   #entries: readonly Entry[];
   readonly #peers: WatchedFiles | null;
   #peerTerms: readonly CertificateTerm[] = [];
@@ -84,7 +87,9 @@ export class TlsFiles {
     log: Logger,
     grpc: GrpcTlsSettings = NO_FILES,
     engine: TlsEngineChoice['kind'] = 'node',
+    tickets: TicketSecret | null = null,
   ) {
+    this.#tickets = tickets;
     this.#engine = engine;
     this.#dataPath = dataPath;
     this.#log = log;
@@ -190,6 +195,14 @@ export class TlsFiles {
   look(nowMs: number): void {
     for (const [name, files] of this.#renewable) if (files.look()) this.#renew(name, files);
     void this.provideDevelopment(nowMs);
+    if (this.#tickets?.maybeRotate(nowMs) !== true) return;
+    for (const entry of this.#entries) if (entry.material !== null) this.#use(entry, entry.material, nowMs);
+  }
+
+  #use(entry: Entry, material: TlsMaterial, nowMs: number): void {
+    const { definition } = entry;
+    entry.material = this.#tickets?.applyTo(material, sessionRulesOf(definition), nowMs) ?? material;
+    if (this.#entries.includes(entry)) this.onChanged(definition.tag, entry.material); // Else the shards do not know the listener yet.
   }
 
   #onNoDevelopment(error: unknown): void {
@@ -233,10 +246,9 @@ export class TlsFiles {
     checkMaterial(definition, material, isHttp ? 'node' : this.#engine);
     this.#judgeFlaws(flaws, entry.flaws);
     entry.terms = termsOf(definition.name, material);
-    entry.material = material;
     entry.flaws = flaws;
     warnOf(entry.terms, Date.now(), this.#log);
-    if (this.#entries.includes(entry)) this.onChanged(definition.tag, material); // Else the shards do not know the listener yet.
+    this.#use(entry, material, Date.now());
   }
 
   #loadPeers(settings: GrpcTlsSettings): void {
@@ -258,6 +270,11 @@ export class TlsFiles {
     if (added !== undefined) throw new BrokerError('RMQ-1038', `(${added.sentence})`);
     for (const { sentence } of flaws) this.#log.warn('tls.flawed', sentence);
   }
+}
+
+/** The tag is left out, because a restart may give a listener another one. */
+function sessionRulesOf(definition: ListenerDefinition): unknown[] {
+  return MATERIAL_KEYS.filter((key) => key !== 'tag').map((key) => definition[key]);
 }
 
 function isSameTls(one: ListenerDefinition, other: ListenerDefinition): boolean {

@@ -26,6 +26,7 @@ import { chooseTlsEngine, type TlsEngineChoice } from '../../../transport/tls/ch
 import { claimPort } from '../../../transport/websocket/claim-port.js';
 import { ListenerCells } from '../../core/threads/listener-cells.js';
 import { PlaceCells } from '../../core/threads/place-cells.js';
+import { TicketSecret } from '../../core/tls/ticket-secret.js';
 import { TlsFiles } from '../../core/tls/tls-files.js';
 import type { ListenerHandOver, ShardHandOver } from '../shard/orders.js';
 import { EarlyArrivals } from './early-arrivals.js';
@@ -116,8 +117,14 @@ export class Listeners {
       log,
       settings.grpc.enabled ? settings.grpc.tls : undefined,
       this.#tlsEngine.kind,
+      new TicketSecret(settings.data_path, log),
     );
     this.#acceptor = transportKind === 'native' ? NativeAcceptor.open(this.#arrivals.onAccepted, this.#counters) : new NodeAcceptor();
+  }
+
+  /** The connections of clients, on all listeners. */
+  get connections(): number {
+    return this.#cells.total;
   }
 
   /** Gives the HTTP ports the certificates that are in force. */
