@@ -24,6 +24,7 @@ const MODULES = await Promise.all([
   import('../../src/admin/questions/cluster.js'),
   import('../../src/admin/questions/connectors.js'),
   import('../../src/admin/questions/consumers.js'),
+  import('../../src/admin/questions/evacuation.js'),
   import('../../src/admin/questions/groups.js'),
   import('../../src/admin/questions/history.js'),
   import('../../src/admin/questions/message-explain.js'),

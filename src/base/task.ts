@@ -28,7 +28,7 @@ export interface Turns {
 
 /** The number of clients in one step of a pass. It is small enough for the costliest visit, which ends a connection. */
 export const PASS_STEP = 256;
-const SIFT_STEP = 4096;
+export const SIFT_STEP = 4096;
 
 /** Waits until `start` has called back. Only the first call counts, so several events may race. @returns what it passed. */
 export function* wait<Value = void>(start: (resume: (value: Value) => void) => void): Task<Value> {

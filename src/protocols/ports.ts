@@ -20,5 +20,11 @@ export interface ProtocolEngine {
   onTick(): void;
   /** Tells every client that the server goes away (MQTT 5: DISCONNECT 0x8B) and closes. Idempotent. */
   beginDrain(): void;
+  /**
+   * Closes one connection because the node is being evacuated, and tells the client to use another server if the protocol can. The
+   * connection may be closing already.
+   * @param willDelaySeconds the least time for the client to return before it is announced as lost.
+   */
+  sendAway(connection: ConnectionId, willDelaySeconds: number): void;
   readonly connectionCount: number;
 }

@@ -15,7 +15,7 @@ const RELEASED = {
   'viewer none': `
     alarm-list amqp-permission-list amqp-topic-permission-list amqp-user-list amqp-vhost-list audit-list auth-source-list bridge-list
     cluster-health cluster-lanes cluster-lost-lanes cluster-show journal-status
-    mqtt-slow-list mqtt-trace-list mqtt-trace-read node-show overview rates secret-status setting-list storage-show
+    mqtt-slow-list mqtt-trace-list mqtt-trace-read node-evacuation-list node-show overview rates secret-status setting-list storage-show
     storage-status`,
   'viewer own': `
     acl-delete-test acl-put-test amqp-binding-list amqp-channel-list amqp-connection-list amqp-consumer-list amqp-exchange-list
@@ -42,7 +42,7 @@ const RELEASED = {
   'admin none audited': `
     amqp-permission-delete amqp-permission-put amqp-topic-permission-delete amqp-topic-permission-put amqp-user-delete
     amqp-user-put(password,passwordHash) amqp-vhost-delete amqp-vhost-put cluster-leave cluster-recover-lane
-    cluster-begin-anew cluster-join(token) cluster-transfer
+    cluster-begin-anew cluster-join(token) cluster-transfer node-evacuate node-evacuation-cancel
     dashboard-link mqtt-tenant-clear
     mqtt-tenant-delete mqtt-tenant-put operator-add(password) operator-change(password) operator-delete storage-evict storage-gc
     storage-probe storage-upload token-add token-delete cluster-drain cluster-move cluster-replicas cluster-undrain cluster-unpin`,

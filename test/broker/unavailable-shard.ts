@@ -15,6 +15,7 @@ runThread(isShardHandOver, (handOver, port) =>
       onReleased: () => {},
       onRows: () => {},
       beginDrain: () => {},
+      sendAway: () => {},
       onTick: () => {
         const why = readFileSync(join(handOver.settings.data_path, 'unavailable'), 'utf8') || null;
         if (why !== broker.context.unavailable) broker.setUnavailable(why);

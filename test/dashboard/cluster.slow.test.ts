@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connectAsync } from 'mqtt';
 import type { BackupRow } from '../../src/admin/questions/backups.js';
 import { describeLanes } from '../../src/runtime/operations/operators/answers/lane-answers.js';
 import { sharedBroker } from '../clients/shared-broker.js';
@@ -80,4 +81,24 @@ test('dashboard: the backups page shows progress, results and the cause of a fai
   await visitor.page.route(/\/api\/v1\/backups/, (route) => route.fulfill({ json: { running, latest, silent: [] } }));
   for (const text of ['1 GiB of about 4 GiB', 'the disk is full', 'Standard output', /^Verified$/]) await visitor.sees(text);
   await visitor.checkPage();
+});
+
+test('dashboard: a node is evacuated from its row, which shows the progress and ends it', { skip: NO_BROWSER }, async (context) => {
+  const broker = await sharedBroker(...SETTINGS, 'node.id=evacuated');
+  const device = await connectAsync(broker.listeners[0].url, { protocolVersion: 5, reconnectPeriod: 0 });
+  const reasonCode = new Promise((resolve) => device.on('disconnect', (packet) => resolve(packet.reasonCode)));
+  const { page } = await openDashboard(context, broker);
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await page.getByRole('button', { name: 'Evacuate' }).click();
+  await page.getByLabel('Rate').fill('7');
+  assert.deepEqual(await accessFaults(page), []);
+  const response = page.waitForResponse(/\/node\/evacuation$/);
+  await page.getByRole('dialog').getByRole('button', { name: 'Evacuate' }).click();
+  assert.equal((await (await response).json()).rate, 7);
+  assert.equal(await reasonCode, 0x9c);
+  await page.getByText('Evacuated', { exact: true }).waitFor();
+  await page.getByRole('button', { name: 'End evacuation' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'End evacuation' }).click();
+  await page.getByRole('button', { name: 'Evacuate', exact: true }).waitFor();
+  await (await connectAsync(broker.listeners[0].url)).endAsync();
 });

@@ -10,6 +10,7 @@ import { Table } from '../../parts/table.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ActiveAlarm } from '../alarms/active-alarm.js';
+import { Evacuate } from './evacuate.js';
 import { Lanes } from './lanes.js';
 import { Checks, NodeFacts } from './node-facts.js';
 import { Certificates, Listeners, NodeShards } from './node-tables.js';
@@ -55,6 +56,7 @@ export function ClusterPage(): JSX.Element {
 }
 
 function Members({ of: { members, nodeId }, title }: { readonly of: Cluster; readonly title: string }): JSX.Element {
+  const evacuations = useAnswer('node-evacuation-list', {}, { everyMs: LANES_AGAIN_MS });
   return (
     <Box title={title}>
       <Table
@@ -80,6 +82,10 @@ function Members({ of: { members, nodeId }, title }: { readonly of: Cluster; rea
           { name: t.cluster.lag, isNumber: true, cell: ({ lag }) => count(lag) },
           { name: t.words.address, isExtra: true, cell: ({ address }) => address },
           { name: t.cluster.version, isExtra: true, cell: ({ version }) => version },
+          {
+            name: t.evacuation.connections,
+            cell: ({ name }) => <Evacuate row={evacuations.value?.nodes.find(({ node }) => node === name)} onChanged={evacuations.again} />,
+          },
         ]}
       />
     </Box>

@@ -38,6 +38,21 @@ export const SERVER = {
     over: 'Expired',
     endsIn: (time: string) => `in ${time}`,
   },
+  evacuation: {
+    connections: 'Client connections',
+    begin: 'Evacuate',
+    beginAbout: (node: string) =>
+      `${node} fails its readiness check, refuses new clients and disconnects its clients gradually, until it restarts. They need another node to connect to.`,
+    rate: 'Rate',
+    rateUnit: 'connections/s',
+    willDelay: 'Will delay',
+    seconds: 'seconds',
+    willHint: 'The will of an MQTT client with a persistent session is not published if the client returns within this time.',
+    left: (left: string, all: string) => `Evacuating, ${left} of ${all} left`,
+    evacuated: 'Evacuated',
+    cancel: 'End evacuation',
+    cancelAbout: (node: string) => `${node} takes clients again. Those that have left stay where they are.`,
+  },
   lanes: {
     title: 'Lanes',
     about:

@@ -4,6 +4,7 @@ import { NODE_RESUME } from '../../admin/questions/backups.js';
 import { BRIDGE_LIST } from '../../admin/questions/bridges.js';
 import { NODE_SHOW, type NodePage, SETTING_LIST } from '../../admin/questions/node.js';
 import { bytesText, columns, facts, numberText, timeText } from './columns.js';
+import { EVACUATION_VERBS } from './evacuation-verbs.js';
 import { HISTORY_VERB, RATES_VERB } from './history-verbs.js';
 import { showRows } from './pages.js';
 import { questionVerb } from './question-verb.js';
@@ -40,6 +41,7 @@ export const NODE: VerbGroup = {
     }),
     RATES_VERB,
     HISTORY_VERB,
+    ...EVACUATION_VERBS,
     questionVerb('node bridges', BRIDGE_LIST, {
       examples: ['node bridges', 'node bridges -o json', 'node bridges --data-path ./data'],
       columns: ['name', 'state', 'backlog', 'sent', 'received', ['LAST ERROR', faultText]],

@@ -29,6 +29,7 @@ const TIMER_MS_MAX = 24 * 3_600_000;
 const KEPT_MESSAGES_MIN = 2.5;
 const KEPT_BYTES_MIN = 40 * MIB;
 const SHUTDOWN = "broker forced connection closure with reason 'shutdown'";
+const EVACUATION = 'the node is being evacuated; connect to another one';
 const OPTIONS: ConnectionOptions = {
   framing: FRAMING.raw,
   frameBytesMax: MIB,
@@ -119,6 +120,11 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
   beginDrain(): void {
     const endAll = this.#eachSocket((socket) => socket.end(SHUTDOWN));
     runTask(this.host, endAll);
+  }
+
+  sendAway(id: ConnectionId): void {
+    this.#sockets.get(id)?.end(EVACUATION);
+    this.parts.model.flush();
   }
 
   schedule({ connection }: AmqpSocket, atMs: number): void {

@@ -134,6 +134,10 @@ export class KafkaEngine implements ProtocolEngine {
     runTask(this.#context.broker, closeAll);
   }
 
+  sendAway(id: ConnectionId): void {
+    this.#connections.get(id)?.close();
+  }
+
   onRows(from: number, to: number): void {
     const { transport, counts } = this.#context.broker;
     const { rows, arena } = transport;

@@ -24,6 +24,7 @@ import { setTraces } from './trace/set-traces.js';
 import type { TracePart, TraceSpec } from './trace/trace.js';
 
 const STOPPING = { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down', serverReference: null };
+const EVACUATING = { reasonCode: REASON.useAnotherServer, sentence: 'the server is being evacuated', serverReference: null };
 
 /** When a network fails, thousands of keep-alives expire in one tick. One piece of work closes at most this many connections. */
 const EXPIRED_PER_PIECE = 16;
@@ -130,6 +131,17 @@ export class MqttEngine implements ProtocolEngine, Protocol {
       if (connection !== null) endConnection(context, connection, reasonCode, sentence, serverReference);
     });
     runTask(context.shard, endAll);
+  }
+
+  sendAway(id: ConnectionId, willDelaySeconds: number): void {
+    const context = this.#context;
+    const connection = context.connections[id] ?? null;
+    if (connection === null) return;
+    // Dropping the will would leave a device that never returns online for ever. Its return cancels a delayed one [MQTT-3.1.3-9].
+    const { will } = connection;
+    if (will !== null) connection.will = { ...will, delaySeconds: Math.max(will.delaySeconds, willDelaySeconds) };
+    const { reasonCode, sentence, serverReference } = redirectionOf(context.limits.offer, true) ?? EVACUATING;
+    endConnection(context, connection, reasonCode, sentence, serverReference);
   }
 
   /** The deadline of a connection came up: it may have spoken since it was set. */

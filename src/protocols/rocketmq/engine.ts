@@ -103,6 +103,10 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
     this.#eachSocket((socket) => socket.close(''));
   }
 
+  sendAway(id: ConnectionId): void {
+    this.#sockets.get(id)?.close('');
+  }
+
   openCompanion(socket: RocketMqSocket, origin: Origin): Session | null {
     const id = this.model.parts.openCompanion(origin);
     if (id < 0) return null;

@@ -11,7 +11,17 @@ import { checksOf, type NodeFacts } from './admin-access.js';
 
 type KnownParts = Pick<
   NodeFacts,
-  'settings' | 'transportKind' | 'counters' | 'supervisor' | 'descriptors' | 'metadata' | 'membership' | 'auth' | 'listeners' | 'watch'
+  | 'settings'
+  | 'transportKind'
+  | 'counters'
+  | 'supervisor'
+  | 'descriptors'
+  | 'metadata'
+  | 'membership'
+  | 'auth'
+  | 'listeners'
+  | 'watch'
+  | 'cells'
 >;
 
 /** What a node that serves clients says of itself. */

@@ -35,6 +35,13 @@ import type { Supervisor } from './supervisor.js';
 /** The usage of tenants and the lag take a scan of all connections and sessions, which frequent scrapes must not repeat. */
 const SCANNED_SAMPLES_FRESH_MS = 5000;
 
+const EVACUATING: HealthCheck = {
+  name: 'evacuation',
+  isWell: false,
+  isNeeded: true,
+  sentence: 'the node refuses clients until it restarts, or until `robust-ctl node evacuate --cancel`',
+};
+
 /** What main knows of the node without asking anybody. */
 export interface NodeFacts {
   readonly settings: Pick<SettingsInForce, 'inForce' | 'origins'>;
@@ -122,7 +129,7 @@ function sum({ counters: { transports } }: NodeFacts, counter: number): number {
 
 /** What `/health` and `robust-server status` look at. */
 export function checksOf(
-  node: Pick<NodeFacts, 'counters' | 'supervisor' | 'descriptors' | 'settings' | 'metadata' | 'membership'>,
+  node: Pick<NodeFacts, 'counters' | 'supervisor' | 'descriptors' | 'settings' | 'metadata' | 'membership' | 'cells'>,
 ): HealthCheck[] {
   const down = node.counters.metrics.flatMap((_, shard) => (node.supervisor.isServing(shard) ? [] : [shard]));
   const full = node.counters.metrics.flatMap(({ counts }, shard) => (counts[COUNT.journalFull] === 1 ? [shard] : []));
@@ -149,6 +156,7 @@ export function checksOf(
     },
     leaderCheck(node.metadata.status),
     ...node.membership.checks(),
+    ...(node.cells.evacuation === 0 ? [] : [EVACUATING]),
   ];
 }
 

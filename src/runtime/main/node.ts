@@ -281,6 +281,7 @@ export class RunningNode {
     this.#watchDescriptors();
     shards.tick();
     membership.tick();
+    this.#parts.evacuation.tick(TICK_MS);
     auth.tick();
     this.#parts.credentialsMark.maybePropose();
     this.#parts.storage?.tick();

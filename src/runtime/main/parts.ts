@@ -18,6 +18,7 @@ import type { ThreadCells } from '../core/threads/thread-cells.js';
 import type { BackupHistory } from '../operations/backup/backup-history.js';
 import { ANSWER_MS_MAX, Enquiries } from '../operations/operators/enquiries.js';
 import { NodeAnswers } from '../operations/operators/node-answers.js';
+import { NodeEvacuation } from '../operations/operators/node-evacuation.js';
 import { OperatorAccounts } from '../operations/operators/operator-accounts.js';
 import { SignInLinks } from '../operations/operators/sign-in-links.js';
 import type { StreamCatalogue } from '../operations/operators/stream-catalogue.js';
@@ -87,6 +88,7 @@ export interface NodeParts extends OpenedParts {
   readonly answers: NodeAnswers;
   readonly links: SignInLinks;
   readonly accounts: OperatorAccounts;
+  readonly evacuation: NodeEvacuation;
   readonly dealer: Dealer;
   readonly descriptors: DescriptorWatch;
   readonly watch: NodeWatch;
@@ -177,7 +179,9 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
   const backups = lazyBackupHistory(opened, clock);
+  const evacuation = new NodeEvacuation({ name: inForce().node.id, cells, connections: () => listeners.connections, clock, log });
   const answers: NodeAnswers = new NodeAnswers({
+    evacuation,
     backups,
     connectors,
     storage,
@@ -226,6 +230,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     answers,
     links,
     accounts: new OperatorAccounts({ catalogue: metadata.catalogue, clock, log, backOff: () => inForce().auth }),
+    evacuation,
     dealer,
     descriptors,
     watch,

@@ -70,4 +70,6 @@ export class QueueEngine implements ProtocolEngine {
   beginDrain(): void {
     this.isDraining = true;
   }
+
+  sendAway(): void {}
 }

@@ -193,6 +193,10 @@ export class LineEngine implements ProtocolEngine, Protocol {
     for (const connection of this.#connections.values()) connection.close();
   }
 
+  sendAway(id: ConnectionId): void {
+    this.#connections.get(id)?.close();
+  }
+
   onRows(from: number, to: number): void {
     const { rows, arena } = this.#context.transport;
     for (let at = from * ROW_INTS; at < to * ROW_INTS; at += ROW_INTS) {

@@ -8,7 +8,8 @@ import { DOORBELL_CELLS } from '../../../ring/doorbell.js';
             +32 heartbeat   +33 connections   +34 adopted   +35 must close
             +36 sheds for memory   +37 seconds in which its memory budgets were short
     node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame   +3 holds accepted sockets
-            +4 the correction of the wall clock in seconds   +32 send stamps (a line pair of its own)
+            +4 the correction of the wall clock in seconds   +5 the number of the evacuation, or 0   +6 its will delay in seconds
+            +7 its permits   +32 send stamps (a line pair of its own)
 
   heartbeat, connections and must close are written by the shard, and read by main.
   adopted counts, modulo 2^32, the descriptors the shard took from main: what main dealt less this is still on its way.
@@ -26,6 +27,9 @@ const PROCESS_ENDS = 1;
 const OVERSIZE_READER = 2;
 const HOLDS_ACCEPTED = 3;
 const CLOCK_CORRECTION = 4;
+const EVACUATION = 5;
+const EVACUATION_WILL_DELAY = 6;
+const EVACUATION_PERMITS = 7;
 const SEND_STAMPS = DOORBELL_CELLS;
 
 export class ThreadCells {
@@ -73,6 +77,34 @@ export class ThreadCells {
 
   get holdsAccepted(): boolean {
     return Atomics.load(this.cells, this.#node() + HOLDS_ACCEPTED) === 1;
+  }
+
+  /** @param number differs from that of the evacuation before; 0 ends it. */
+  setEvacuation(number: number): void {
+    Atomics.store(this.cells, this.#node() + EVACUATION, number);
+  }
+
+  /** The number of the running evacuation, or 0 if the node takes clients. */
+  get evacuation(): number {
+    return Atomics.load(this.cells, this.#node() + EVACUATION);
+  }
+
+  setEvacuationWillDelay(seconds: number): void {
+    Atomics.store(this.cells, this.#node() + EVACUATION_WILL_DELAY, seconds);
+  }
+
+  get evacuationWillDelaySeconds(): number {
+    return Atomics.load(this.cells, this.#node() + EVACUATION_WILL_DELAY);
+  }
+
+  /** Replaces the permits that are left. */
+  setEvacuationPermits(count: number): void {
+    Atomics.store(this.cells, this.#node() + EVACUATION_PERMITS, count);
+  }
+
+  /** Whether the caller may close one connection. */
+  takeEvacuationPermit(): boolean {
+    return Atomics.sub(this.cells, this.#node() + EVACUATION_PERMITS, 1) > 0;
   }
 
   /** A number above all that were taken before, modulo 2^32. */

@@ -46,6 +46,7 @@ export interface AnsweringNode {
   readonly storage?: AskedNode['storage'];
   readonly connectors?: AskedNode['connectors'];
   readonly backups?: AskedNode['backups'];
+  readonly evacuation?: AskedNode['evacuation'];
   readonly reader: CatalogueReader;
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
@@ -95,6 +96,7 @@ export class NodeAnswers {
       connectors: node.connectors ?? null,
       backups: node.backups,
       onSharedRequests: node.onSharedRequests,
+      evacuation: node.evacuation,
       clock: node.clock,
       catalogue: node.reader,
       shardOfGroup: (group) => shards.ownerOf(group),

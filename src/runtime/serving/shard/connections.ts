@@ -37,6 +37,11 @@ export class Connections {
     for (const engine of this.#engines) engine.beginDrain();
   }
 
+  /** See `ProtocolEngine.sendAway`. */
+  sendAway(connection: ConnectionId, willDelaySeconds: number): void {
+    this.#engines[this.#owners[connection]]?.sendAway(connection, willDelaySeconds);
+  }
+
   /** Gives a new connection to its protocol. */
   open(connection: ConnectionId, engine: ProtocolEngine, listenerTag: number): void {
     this.assign(connection, engine);

@@ -78,6 +78,16 @@ export class ShardListeners implements MovingListeners {
     return this.#gates.waiting;
   }
 
+  /** All connections of clients have numbers below this. */
+  get connectionIdEnd(): number {
+    return this.#tags.length;
+  }
+
+  /** Whether the connection came through a listener, unlike that of a bridge. */
+  isClient(connection: ConnectionId): boolean {
+    return this.#tags[connection] > 0;
+  }
+
   async start(): Promise<void> {
     const handOver = this.#handOver;
     this.#parts.rocketMqListeners.take(handOver.listeners);
@@ -253,7 +263,7 @@ export class ShardListeners implements MovingListeners {
   }
 
   #admits(listener: ListenerDefinition): boolean {
-    return this.#limits.admits(listener, this.#handOver.settings.mqtt.connections_max);
+    return this.#parts.cells.evacuation === 0 && this.#limits.admits(listener, this.#handOver.settings.mqtt.connections_max);
   }
 
   #mqttListenerWithRoom(tag: number, share: number): ListenerDefinition | null {

@@ -385,6 +385,8 @@ export class Member implements ClusterDirectory {
 
   #ownState(): Omit<ThreadState, 'clockUs'> {
     const { settings, peers } = this.#parts.handOver;
+    // Kafka and RocketMQ clients must not be directed to a node that refuses them.
+    const isEvacuating = (this.#front?.parts.cells.evacuation ?? 0) !== 0;
     return {
       incarnation: this.frontLinks.incarnation,
       threads: peers.length,
@@ -392,7 +394,7 @@ export class Member implements ClusterDirectory {
       split: this.#directory.layout.split,
       ...this.#copies.conditions,
       isStopping: this.#isStopping,
-      takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping,
+      takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping && !isEvacuating,
       linked: this.#channel.nodes.sort((left, right) => left - right),
       addresses: this.#front?.parts.kafkaNode.addresses() ?? [],
       lanes: Array.from(this.#lanes, ([lane, { linked, state }]) =>

@@ -13,6 +13,7 @@ import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { serveConnectorThread } from './connector-gateway.js';
 import { DamageWatch } from './damage-watch.js';
+import { ShardEvacuation } from './evacuation.js';
 import { setGauges } from './gauges.js';
 import { openJournal, openLaneJournal } from './journal-parts.js';
 import { LimitWatch } from './limit-watch.js';
@@ -50,6 +51,7 @@ export class Shard {
   readonly #parts: ShardParts;
   readonly #turns: Turns;
   readonly #listeners: ShardListeners;
+  readonly #evacuation: ShardEvacuation;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
   readonly #limitWatch: LimitWatch;
@@ -130,6 +132,8 @@ export class Shard {
     this.#limitWatch = new LimitWatch(catalogue);
     this.#bridges = new ShardBridges(parts, handOver, catalogue);
     this.#listeners = this.#openListeners();
+    const { cells, connections, engine } = parts;
+    this.#evacuation = new ShardEvacuation({ cells, connections, listeners: this.#listeners, turns: engine.context });
   }
 
   /** Lets go of everything that must not outlive the thread. Idempotent; safe after an error in any turn. */
@@ -191,7 +195,10 @@ export class Shard {
     const { shard } = this.#handOver;
     const { cells, rings, engines, connections } = this.#parts;
     const listeners = new ShardListeners(this.#parts, this.#handOver, (connection, { protocol, tag }) => {
-      if (this.#isOpenFor(connection)) connections.open(connection, engines[protocol], tag);
+      if (!this.#isOpenFor(connection)) return;
+      connections.open(connection, engines[protocol], tag);
+      // Its handshake began before the evacuation, or its listener accepts by itself.
+      if (cells.evacuation !== 0) connections.sendAway(connection, 0);
     });
     assert(rings !== null, 'a shard with connections has a ring from main');
     rings.onAccepted = (tag, descriptors) => {
@@ -214,6 +221,7 @@ export class Shard {
     const { engine, connections, cells, journal } = this.#parts;
     // The ticks of a member drive Raft, and a delayed message should be punctual.
     if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
+    if (cells.evacuation !== 0) return 'none'; // Permits expire after a tick.
     if (connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0) return 'bundle';
     // Clients of other shards may wait for the timers of this shard's queues and groups.
     return cells.connections > 0 || engine.context.holder.deadlines.length > 0 || journal.state !== 'writable' ? 'skip' : 'sleep';
@@ -234,6 +242,7 @@ export class Shard {
     metrics.settleBytes(transport.counters[COUNTER.bytesIn], transport.counters[COUNTER.bytesOut]);
     this.#listeners.tick();
     this.#listeners.endInvalidCredentials((work) => this.#turns.run(work));
+    if (this.#parts.cells.evacuation !== 0) this.#turns.run(() => this.#evacuation.advance());
     this.#publishCount();
     this.#tellTraced();
     this.#tellEvents();

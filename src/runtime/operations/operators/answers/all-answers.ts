@@ -24,6 +24,7 @@ import { CLIENT_LIST_ANSWERS } from './client-list-answers.js';
 import { CONNECTOR_ANSWERS } from './connector-answers.js';
 import { DASHBOARD_ANSWERS } from './dashboard-answers.js';
 import { DELAYED_ANSWERS } from './delayed-answers.js';
+import { EVACUATION_ANSWERS } from './evacuation-answers.js';
 import { EXPLAIN_ANSWERS } from './explain-answer.js';
 import { FOLLOW_ANSWERS } from './follow-answer.js';
 import { GROUP_ANSWERS } from './group-answers.js';
@@ -109,6 +110,7 @@ const ANSWERS: readonly Answerer[] = [
   REMOTE_STATUS_ANSWER,
   ...REMOTE_WORK_ANSWERS,
   ...OPERATOR_ANSWERS,
+  ...EVACUATION_ANSWERS,
 ];
 
 export const QUESTIONS: readonly AnyQuestion[] = ANSWERS.map(({ question }) => question);

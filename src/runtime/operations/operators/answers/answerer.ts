@@ -15,6 +15,7 @@ import type { BackupHistory } from '../../backup/backup-history.js';
 import type { NodeWatch } from '../../watch/node-watch.js';
 import type { AboutNode } from '../about-node.js';
 import type { BrokerShards } from '../broker-shards.js';
+import type { NodeEvacuation } from '../node-evacuation.js';
 import type { OtherNodes } from '../other-nodes.js';
 import type { NodeSessions, NodeStreams } from '../questions.js';
 import type { Heard } from '../shard-poll.js';
@@ -33,6 +34,8 @@ export interface AskedNode {
   readonly backups?: (() => Promise<BackupHistory>) | undefined;
   /** Records the audited requests of another node. Absent on a node that has only the role meta. */
   readonly onSharedRequests?: ((requests: readonly object[]) => void) | undefined;
+  /** Absent on a node that has only the role meta. */
+  readonly evacuation?: NodeEvacuation | undefined;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */

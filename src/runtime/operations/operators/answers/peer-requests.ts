@@ -9,6 +9,7 @@ import { OWN_ALARM_ANSWERS } from './alarm-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { OWN_BACKUP_ANSWER } from './backup-answers.js';
 import { OWN_BRIDGE_ANSWERS } from './bridge-answers.js';
+import { OWN_EVACUATION_ANSWERS } from './evacuation-answers.js';
 import { OWN_OVERVIEW_ANSWERS } from './overview-answers.js';
 import { OWN_REMOTE_STATUS_ANSWER } from './remote-status-answers.js';
 import { OWN_PROBE_ANSWER } from './remote-work-answers.js';
@@ -46,6 +47,7 @@ const OWN_ANSWERS: readonly Answerer[] = [
   ...OWN_ALARM_ANSWERS,
   ...OWN_BRIDGE_ANSWERS,
   ...OWN_TRACE_ANSWERS,
+  ...OWN_EVACUATION_ANSWERS,
   OWN_REMOTE_STATUS_ANSWER,
   OWN_BACKUP_ANSWER,
   OWN_PROBE_ANSWER,
