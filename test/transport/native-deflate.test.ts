@@ -130,6 +130,8 @@ for (const [name, listener] of Object.entries({ WebSocket, WSS })) {
     await probe.untilRow(client.connection, EVENT.congested);
     client.tcp.resume();
     await probe.untilRow(client.connection, EVENT.relieved);
+    await eventually('the client has confirmed all', () => transport.sendProgressOf(client.connection).openBytes === 0);
+    assert.equal(transport.sendProgressOf(client.connection).confirmedBytes, Buffer.concat(sent).length);
     transport.commands.close(client.connection, 20_000);
     transport.submit();
     assert.equal(await closeCodeOf(client), 1000);

@@ -237,7 +237,12 @@ export class NativeTransport implements Transport {
   sendProgressOf(connection: ConnectionId): SendProgress {
     const written = this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut];
     const [kernelBytes, confirmedBytes] = this.#reactor.sendProgressOf(connection) ?? [0, written];
-    return { openBytes: this.outputBytesOf(connection) + kernelBytes, confirmedBytes };
+    // The kernel counts a compressed WebSocket's bytes on the wire, and the caller counts what it has submitted.
+    const scale = Math.max(1, written / Math.max(1, kernelBytes + confirmedBytes));
+    return {
+      openBytes: this.outputBytesOf(connection) + Math.round(kernelBytes * scale),
+      confirmedBytes: Math.round(confirmedBytes * scale),
+    };
   }
 
   registerSpace(bytes: Uint8Array): SpaceId {
