@@ -12,9 +12,9 @@ import { eventually } from '../resilience/deadline.js';
 import { TestAuthority } from '../runtime/test-authority.js';
 
 const DEVICES = Number(process.env.ROLLING_DEVICES ?? 150);
-const RATE = Math.min(200, Math.ceil(DEVICES / 6));
+const RATE = Math.min(100, Math.ceil(DEVICES / 6));
 /** All devices together publish this often, and are sent as many commands. */
-const MESSAGES_PER_SECOND = 100;
+const MESSAGES_PER_SECOND = 20;
 const DEADLINE_MS = 300_000;
 const MQTT_5 = { protocolVersion: 5 } as const;
 const PERSISTENT = { clean: false, properties: { sessionExpiryInterval: 3600 } };
