@@ -88,7 +88,7 @@ function unescapeOctal(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }
 
-function readText(path: string): string {
+export function readText(path: string): string {
   if (process.platform !== 'linux') return '';
   try {
     return readFileSync(path, 'latin1');

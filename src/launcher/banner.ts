@@ -2,6 +2,7 @@ import { relative } from 'node:path';
 import { authorityOf } from '../base/authority.js';
 import { PROTOCOLS } from '../base/protocols.js';
 import { isLoopback } from '../settings/contradictions.js';
+import { doubtsOfMachine } from '../settings/machine-doubts.js';
 import type { LoadedSettings } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { hiddenFilters } from '../settings/stream-routing.js';
@@ -38,7 +39,7 @@ export function banner(facts: BannerFacts): string {
     ...(dashboardUrl === '' ? [] : [`  Dashboard ${dashboardUrl}`]),
     `  Data      ${shownPath(settings.data_path)}`,
     `  Config    ${loaded.files.length === 0 ? 'built-in defaults' : loaded.files.join(', ')}`,
-    ...loaded.warnings.map(({ where, what }) => `  Warning   ${where === '' ? '' : `${where}: `}${what}`),
+    ...[...loaded.warnings, ...doubtsOfMachine(loaded)].map(({ where, what }) => `  Warning   ${where === '' ? '' : `${where}: `}${what}`),
     ...hiddenFilters(settings.streams).map(({ text }) => `  Warning   ${text}`),
     `  Engines   transport ${node.transportKind}${settings.mqtt.ws.enabled ? `, WebSocket ${node.webSocketEngine}` : ''}`,
     `  ${reachNote(node)}`,

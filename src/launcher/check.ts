@@ -3,6 +3,7 @@ import { BrokerError } from '../base/errors.js';
 import { PRODUCT_VERSION } from '../base/version.js';
 import { settingAt } from '../settings/changes.js';
 import type { Problem } from '../settings/layers.js';
+import { doubtsOfMachine } from '../settings/machine-doubts.js';
 import { dataPathOf, type ExaminedSettings, examineSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { shownSetting } from '../settings/secrets.js';
@@ -81,7 +82,7 @@ export async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld):
   const problems = [...wrong];
   if (exposure !== null) problems.push({ where: '', what: new BrokerError('RMQ-1012', `(${exposure})`).line });
   const running = loaded === null ? null : await statusOf(loaded.settings.data_path);
-  const warnings = [...(loaded?.warnings ?? [])];
+  const warnings = loaded === null ? [] : [...loaded.warnings, ...doubtsOfMachine(loaded, running?.pid)];
   const notes: string[] = [];
   const needsJoinToken = loaded?.settings.metadata.token === '' && running !== null && (await hasOtherMembers(loaded.settings.data_path));
   const faults = loaded === null ? [] : await faultsOfWorld(loaded.settings, running?.pid ?? null, needsJoinToken);

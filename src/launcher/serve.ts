@@ -3,6 +3,7 @@ import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
+import { doubtsOfMachine } from '../settings/machine-doubts.js';
 import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { rotationsBetween, secretFilesOf } from '../settings/secret-rotation.js';
@@ -219,8 +220,8 @@ export class ServerProcess {
   }
 
   /** What was read otherwise than its writer may think. */
-  #warnOf({ warnings }: LoadedSettings): void {
-    for (const { where, what } of warnings) this.#log.warn('settings.doubtful', what, { where });
+  #warnOf(loaded: LoadedSettings): void {
+    for (const { where, what } of [...loaded.warnings, ...doubtsOfMachine(loaded)]) this.#log.warn('settings.doubtful', what, { where });
   }
 
   /** What `reload` would do. */

@@ -30,6 +30,8 @@ import { STORAGE_SCHEMA } from './storage-schema.js';
 import { TLS_SCHEMA } from './tls-schema.js';
 import { ALARMS_SCHEMA, SYS_SHAPE } from './watch-schema.js';
 
+export const CONNECTIONS_DEFAULT = 200_000;
+
 /*
   Every setting: its name, form, default and meaning. The names are those of the TOML file, of `--set` and (in capitals, behind
   ROBUST_MQ_SERVER_) of the environment. In this object durations are milliseconds and sizes bytes.
@@ -45,7 +47,7 @@ const mqtt = z.strictObject({
   ws: LISTENER_SCHEMAS.ws.prefault({}),
   wss: LISTENER_SCHEMAS.wss.prefault({}),
   listeners: LISTENER_SCHEMAS.listeners,
-  connections_max: count(200_000, 1, 10_000_000, 'Client connections that the node accepts'),
+  connections_max: count(CONNECTIONS_DEFAULT, 1, 10_000_000, 'Client connections that the node accepts'),
   connect_timeout: duration(10 * SECOND, 100, DAY, 'Time that a new connection has to send its CONNECT'),
   packet_bytes_max: size(2_000_000, 128, MQTT_PACKET_BYTES_MAX, 'Largest MQTT packet that the broker accepts'),
   topic_alias_max: count(10, 0, U16_MAX, 'Topic aliases that an MQTT 5 client may use'),

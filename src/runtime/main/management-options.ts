@@ -1,8 +1,8 @@
 import type { ManagementAppOptions } from '../../admin/amqp/app.js';
+import { descriptorLimit } from '../../base/kernel-limits.js';
 import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
 import { managementAccess } from '../operations/operators/management-access.js';
-import { descriptorLimit } from '../serving/listeners/descriptor-share.js';
 import { memoryMaxBytes } from '../serving/shard/memory-budgets.js';
 import type { NodeFacts } from './admin-access.js';
 

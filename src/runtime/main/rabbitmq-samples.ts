@@ -1,4 +1,5 @@
 import type { NodeSample } from '../../admin/ports.js';
+import { descriptorLimit } from '../../base/kernel-limits.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import { droppedOf } from '../../protocols/amqp/model/traffic.js';
 import type { LedQueue, QueueLoad, ShardLoad } from '../../protocols/amqp/operator/ports.js';
@@ -6,7 +7,6 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { residentBytes } from '../core/threads/resident-memory.js';
 import { askOwnAmqp } from '../operations/operators/answers/amqp-requests.js';
 import { one } from '../operations/watch/process-samples.js';
-import { descriptorLimit } from '../serving/listeners/descriptor-share.js';
 import { memoryMaxBytes } from '../serving/shard/memory-budgets.js';
 import type { NodeFacts } from './admin-access.js';
 

@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { PasswordFile } from '../../auth/sources/password-file.js';
-import { describeError, ERROR_TABLE, systemCodeOf } from '../../base/errors.js';
+import { BrokerError, describeError, systemCodeOf } from '../../base/errors.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
 import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
 import { httpTlsOf, isTlsKind, listenersOf, managementTlsOf, tableOfListener } from '../../settings/listeners.js';
@@ -11,11 +11,11 @@ import { CLUSTER_TOKEN_STEP } from '../../settings/peers.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
 import { chooseTlsEngine } from '../../transport/tls/choose-engine.js';
-import { loadUws } from '../../transport/websocket/uws-binary.js';
 import { hasJoinToken } from '../core/data-directory/join-token.js';
 import { doubtsOfCertificates, doubtsOfHandshakes, doubtsOfTrustedAuthorities } from '../core/tls/certificate-doubts.js';
 import { readClientFiles, readPeerFiles } from '../core/tls/read-material.js';
 import { TlsFiles } from '../core/tls/tls-files.js';
+import { webSocketEngineOf } from '../serving/listeners/engines.js';
 import { storeOptionsOf } from '../serving/storage/config.js';
 import { refusalOfAuthSource } from './check-auth-sources.js';
 import { findingsOfEncryption } from './check-encryption.js';
@@ -45,7 +45,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null, 
     ...faultsOfStore(settings),
     ...faultsOfSockets(settings, running),
     ...faultsOfTransport(settings),
-    ...(await faultsOfUws(settings)),
+    ...(await faultsOfWebSocketEngines(settings)),
   );
   if (needsJoinToken && !hasJoinToken(settings.data_path)) faults.push(['metadata.token', `metadata.token: ${CLUSTER_TOKEN_STEP}`]);
   const missing = new Set(faults.map(([path]) => path));
@@ -90,14 +90,26 @@ function faultsOfTransport(settings: Settings): WorldFault[] {
   }
 }
 
-async function faultsOfUws(settings: Settings): Promise<WorldFault[]> {
-  const listeners = listenersOf(settings).filter(({ engine }) => engine === 'uws');
-  const finding = listeners.length === 0 ? null : await loadUws();
-  if (finding === null || !('unusable' in finding)) return [];
-  return listeners.map((listener) => {
-    const path = `${tableOfListener(settings.mqtt, listener)}.engine`;
-    return [path, `${path} = "uws" is not available: ${finding.unusable}. ${ERROR_TABLE['RMQ-1017'].cure}`];
-  });
+/** Chooses the engine of each listener as a start does. */
+async function faultsOfWebSocketEngines(settings: Settings): Promise<WorldFault[]> {
+  const demanding = listenersOf(settings).filter(({ engine, compression }) => engine === 'uws' || engine === 'native' || compression);
+  if (demanding.length === 0) return [];
+  const { runtime } = settings;
+  // A missing native transport is a fault of its own.
+  const transport = runtime.transport === 'auto' ? chooseTransport(settings, SILENT_LOGGER) : runtime.transport;
+  const faults: WorldFault[] = [];
+  for (const listener of demanding) {
+    try {
+      await webSocketEngineOf(listener, transport, chooseTlsEngine(runtime.tls_engine, transport));
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      const [key, value] = listener.engine === 'auto' ? ['compression', 'true'] : ['engine', `"${listener.engine}"`];
+      const path = `${tableOfListener(settings.mqtt, listener)}.${key}`;
+      const why = error.message.slice(error.message.indexOf('): ') + '): '.length);
+      faults.push([path, `${path} = ${value} is not available: ${why}. ${error.cure}`]);
+    }
+  }
+  return faults;
 }
 
 /** While no server runs it is only a warning, because a service manager may create the folder at the start. */

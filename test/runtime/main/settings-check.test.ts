@@ -35,6 +35,20 @@ test('settings check: the engine uws needs its package', async () => {
   else assert.match(faults['mqtt.ws.engine'], /"uws" is not available: uWebSockets.js is not installed. Set engine = "auto"/);
 });
 
+test('settings check: compression and the engine native need the native transport, and native TLS for wss', async () => {
+  assert.deepEqual(await faultsOf(['mqtt.ws.compression=true', 'mqtt.wss.compression=true']), {});
+  const withNode = await faultsOf(['runtime.transport=node', 'mqtt.ws.compression=true', 'mqtt.wss.engine=native']);
+  assert.match(withNode['mqtt.ws.compression'], /^mqtt.ws.compression = true is not available: the transport is node:net\. /);
+  assert.match(withNode['mqtt.wss.engine'], /^mqtt.wss.engine = "native" is not available: the transport is node:net\. /);
+  assert.deepEqual(Object.keys(await faultsOf(['runtime.tls_engine=node', 'mqtt.ws.compression=true', 'mqtt.wss.compression=true'])), [
+    'mqtt.wss.compression',
+  ]);
+  await assert.rejects(
+    faultsOf(['mqtt.ws.compression=true', 'mqtt.ws.engine=ws']),
+    /mqtt.ws.compression: requires engine = "auto" or "native"/,
+  );
+});
+
 test('settings check: a port of somebody else is named with its owner, one of the running broker is its own', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -1,9 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { descriptorLimit } from '../../../base/kernel-limits.js';
 import type { Logger } from '../../../base/logger.js';
 import type { Settings } from '../../../settings/schema.js';
-
-/** The limits of getrlimit(2), as the kernel shows them: the soft limit stands first. */
-const OPEN_FILES = /^Max open files +(\d+)/m;
 
 /**
  * Clients may take all descriptors of the process but `runtime.descriptors_reserved`: with none left a thread that starts cannot read its
@@ -20,10 +17,4 @@ export function withConnectionsThatFit(settings: Settings, log: Logger, descript
     reserved: settings.runtime.descriptors_reserved,
   });
   return { ...settings, mqtt: { ...settings.mqtt, connections_max: fit } };
-}
-
-export function descriptorLimit(): number | null {
-  const path = '/proc/self/limits';
-  const limit = existsSync(path) ? OPEN_FILES.exec(readFileSync(path, 'latin1'))?.[1] : undefined;
-  return limit === undefined ? null : Number(limit);
 }
