@@ -15,6 +15,8 @@ const DEVICES = Number(process.env.ROLLING_DEVICES ?? 150);
 const RATE = Math.min(100, Math.ceil(DEVICES / 6));
 /** All devices together publish this often, and are sent as many commands. */
 const MESSAGES_PER_SECOND = 20;
+/** Thousands of handshakes queue up in this process on a busy machine, so a large fleet gets longer to return. */
+const WILL_DELAY_SECONDS = Math.max(30, Math.ceil((3 * DEVICES) / RATE));
 const DEADLINE_MS = 300_000;
 const MQTT_5 = { protocolVersion: 5 } as const;
 const PERSISTENT = { clean: false, properties: { sessionExpiryInterval: 3600 } };
@@ -180,8 +182,12 @@ test(
           fleet.departures.length = 0;
           fleet.arrivals.length = 0;
           const beganMs = performance.now();
-          await other.ask({ verb: 'ask', question: 'node-evacuate', ask: { node: node.name, rate: RATE } });
-          await other.ctl('node', 'evacuate', node.name, '--rate', String(RATE));
+          await other.ask({
+            verb: 'ask',
+            question: 'node-evacuate',
+            ask: { node: node.name, rate: RATE, willDelaySeconds: WILL_DELAY_SECONDS },
+          });
+          await other.ctl('node', 'evacuate', node.name, '--rate', String(RATE), '--will-delay', `${WILL_DELAY_SECONDS}s`);
           assert.deepEqual(
             await kafkaLeadersOf(other),
             new Set(cluster.members.filter((member) => member !== node).map(({ ports }) => ports.kafka)),
