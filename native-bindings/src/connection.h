@@ -67,6 +67,8 @@ struct alignas(64) Connection {
   bool isPeerDone : 1;    // epoll reported that the peer has closed its side.
   bool isDeferred : 1;    // It waits in the reactor's queue of connects and disconnects (pacing.cc).
   bool hasShare : 1;      // It has left that queue, and is served in this turn.
+  bool isJoining : 1;     // `pending` waits for further messages, and not for room in the socket (joining.cc).
+  bool hasSpoken : 1;     // Its stream has had input since the last message to it.
   uint32_t firstSegment = noSegment;
   uint32_t lastSegment = noSegment;
   uint32_t stamp = 0;       // Entries of target lists carry it; a new stamp takes the connection out of all of them.
@@ -76,7 +78,7 @@ struct alignas(64) Connection {
   int32_t lastTopic = -1;
   std::unique_ptr<Stream> stream;  // TLS or WebSocket; null for a plain socket.
 
-  uint32_t messagesWrittenMs = 0u - OUTPUT_JOIN_MS;  // When PUBLISH frames were last written.
+  uint32_t messagesWrittenMs = 0u - 1000;  // When PUBLISH frames were last written. At first that is a second before the reactor's start.
   uint32_t lowMarkBytes = 0;
   uint32_t outputBytesMax = 0;
   uint32_t frameBytesMax = 0;

@@ -40,7 +40,7 @@ void Output::flush(Connection& connection) {
   connection.queuedMessages = 0;
   written_ = 0;
   bool isTurnUsedUp = payload_ != nullptr && payloadBytesWritten_ + payload_->length > OUTPUT_TURN_BYTES;
-  if (!isTurnUsedUp && connection.fd >= 0 && connection.pending.length == 0 && connection.phase != Phase::connecting) {
+  if (!isTurnUsedUp && connection.fd >= 0 && connection.pending.length == 0 && connection.phase != Phase::connecting && !connection.isJoining) {
     isBlocked_ = false;
     writeSegments(connection, index);
     if (!isBlocked_) return;
@@ -50,6 +50,12 @@ void Output::flush(Connection& connection) {
     if (skipped < segment.length) keep(connection, segment, static_cast<uint32_t>(skipped));
     skipped -= std::min<uint64_t>(skipped, segment.length);
   }
+}
+
+uint64_t Output::queuedBytes(const Connection& connection) const {
+  uint64_t bytes = 0;
+  for (uint32_t index = connection.firstSegment; index != noSegment; index = segments_[index].next) bytes += segments_[index].length;
+  return bytes;
 }
 
 void Output::flushWithPayload(Connection& connection, const Payload& payload) {

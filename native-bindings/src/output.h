@@ -52,8 +52,9 @@ class Output {
   bool isCrowded() const { return segments_.size() >= segmentsMax; }
 
   // Hands the segments to the kernel, in one write where it takes that. What it does not take goes to `pending`.
-  // For a virtual connection, or one whose socket is not writable, all of it goes there.
+  // For a virtual connection, one whose socket is not writable, or one that joins messages, all of it goes there.
   void flush(Connection& connection);
+  uint64_t queuedBytes(const Connection& connection) const;
   // Writes what is pending. The caller watches for writability again if some is left.
   // While large payloads wait, the connection writes only its share of a turn in which `readyCount` sockets are ready.
   void flushPending(Connection& connection, uint32_t readyCount = 1);
@@ -77,6 +78,7 @@ class Output {
   uint64_t payloadMemoryBytes() const { return store_.payloadMemoryBytes(); }
   bool holds(const Payload& payload) { return store_.holds(payload); }
   void setNow(uint32_t nowMs) { nowMs_ = nowMs; }
+  uint32_t nowMs() const { return nowMs_; }
   void onTick() { tick_++; }
   uint32_t tick() const { return tick_; }
   uint32_t stalledTicks(const Connection& connection) const { return tick_ - connection.progressTick; }

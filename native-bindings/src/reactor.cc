@@ -73,7 +73,8 @@ int Reactor::open() {
   poll_ = handles_.addPoll(epoll_, this);
   idle_ = handles_.addIdle(this);
   timer_ = handles_.addTimer(this);
-  return poll_ == nullptr || idle_ == nullptr || timer_ == nullptr ? EINVAL : 0;
+  joinTimer_ = handles_.addTimer(this);
+  return poll_ == nullptr || idle_ == nullptr || timer_ == nullptr || joinTimer_ == nullptr ? EINVAL : 0;
 }
 
 int Reactor::start() {
@@ -280,7 +281,11 @@ void Reactor::finishConnection(Connection& connection) {
     output_.dropSegments(connection);
     return;
   }
-  output_.flush(connection);
+  if (connection.stream != nullptr && connection.stream->isCompressed()) {
+    flushCompressed(connection);
+  } else {
+    output_.flush(connection);
+  }
   if (connection.isOverBudget) {
     closeNow(connection, CLOSE_BUDGET, 0);
     return;
@@ -300,7 +305,7 @@ void Reactor::finishConnection(Connection& connection) {
     unwatch(connection);
     return;
   }
-  uint8_t wantsWrite = (connection.hasOutput() && !connection.isOutputDead) || connection.phase == Phase::connecting ? watchWrite : 0;
+  uint8_t wantsWrite = (connection.hasOutput() && !connection.isOutputDead && !connection.isJoining) || connection.phase == Phase::connecting ? watchWrite : 0;
   uint8_t wantsEnd = connection.awaitsAdmission() && !connection.isPeerDone ? watchEnd : 0;
   watch(connection, (connection.takesInput() && !connection.waitsForGrant() ? watchRead : 0) | wantsWrite | wantsEnd);
 }

@@ -172,6 +172,10 @@ class Reactor {
   void resumeDeferred();
   bool maybeDefer(Connection& connection);
 
+  // joining.cc.
+  void flushCompressed(Connection& connection);
+  void endJoining();
+
   // reactor.cc: lives of connections.
   Connection* take(const ConnectionOptions& options);
   void watch(Connection& connection, uint8_t wanted);
@@ -223,6 +227,7 @@ class Reactor {
   uv_handle_s* poll_ = nullptr;
   uv_handle_s* idle_ = nullptr;
   uv_handle_s* timer_ = nullptr;
+  uv_handle_s* joinTimer_ = nullptr;
   int epoll_ = -1;
   bool isStarted_ = false;
   bool isClosed_ = false;
@@ -254,6 +259,7 @@ class Reactor {
   std::deque<Connection*> deferred_;  // Connects and disconnects that wait for a later turn, oldest first.
   uint64_t shareLeft_ = 0;            // How many more of them this turn may serve.
   uint64_t resumedCpuNs_ = 0;         // The thread's CPU time when the last turn began; 0 if none of them waited then.
+  std::vector<Connection*> joining_;  // Those that have begun to join messages since the timer was started.
   std::vector<uint32_t> lingering_;
   uint64_t lingerDueMs_ = UINT64_MAX;  // When the linger timer fires.
   std::vector<Connection*> linked_;  // Virtual connections with output to deliver.

@@ -153,7 +153,10 @@ uint32_t Reactor::receive(Connection& connection, uint8_t* to, uint32_t room) {
   ssize_t received = stream == nullptr ? ::recv(connection.fd, to, room, MSG_DONTWAIT) : stream->read(to, room);
   int error = received < 0 ? errno : 0;
   memory_.counters[COUNTER_READS] += 1;
-  if (stream != nullptr && stream->hasUnsent()) output_.markDirty(connection);  // A pong or an alert waits for room.
+  if (stream != nullptr) {
+    connection.hasSpoken = true;
+    if (stream->hasUnsent() || connection.isJoining) output_.markDirty(connection);  // A pong or an alert waits for room, or messages for input.
+  }
   if (received > 0) {
     countReceived(connection, static_cast<uint32_t>(received), tick_);
     return static_cast<uint32_t>(received);

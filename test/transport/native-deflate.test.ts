@@ -138,6 +138,46 @@ for (const [name, listener] of Object.entries({ WebSocket, WSS })) {
     assert.ok(outputOf(client).equals(Buffer.concat(sent)));
   });
 
+  test(`compressed ${name}: messages in close succession are joined, until time, input, their size or the close ends the wait`, async (context) => {
+    const { rig, probe } = start(context, listener);
+    const client = await admitted(rig);
+    const { transport } = rig;
+    const sent: Buffer[] = [];
+    /** Returns the bytes that wait afterwards. */
+    const send = (bytes: Buffer): number => {
+      sent.push(bytes);
+      transport.commands.sendCopy(client.connection, bytes);
+      transport.submit();
+      return transport.outputBytesOf(client.connection);
+    };
+    const reading = packets(1, randomBytes(100));
+    // A pause of this thread between two messages makes the second one leave at once.
+    const beginJoining = (): void => {
+      for (let attempt = 0; attempt < 20; attempt += 1) if (send(reading) > 0) return;
+      assert.fail('no message waits');
+    };
+    assert.equal(send(reading), 0);
+    beginJoining();
+    assert.equal(send(reading), 2 * reading.length);
+    await eventually('the joined messages have arrived', () => outputOf(client).length === sent.length * reading.length);
+    assert.equal(payloadsOf(client.received, COMPRESSED).length, sent.length - 1);
+
+    beginJoining();
+    assert.equal(send(packets(1, randomBytes(16_000))), 0);
+
+    for (let count = 1; count <= 20; count += 1) {
+      client.tcp.write(await client.encode(PINGREQ));
+      await expectInput(probe, client.connection, Buffer.concat(Array(count).fill(PINGREQ)));
+      assert.equal(send(reading), 0);
+      beginJoining();
+    }
+
+    transport.commands.close(client.connection, 0);
+    transport.submit();
+    await eventually('the socket is closed', () => client.tcp.closed);
+    assert.ok(outputOf(client).equals(Buffer.concat(sent)));
+  });
+
   test(`compressed ${name}: both contexts and held input move to another shard, which releases the memory`, async (context) => {
     const { rig, probe } = start(context, listener, { memoryBytesMax: RESERVED_BYTES });
     Object.assign(rig.connectionOptions, { gated: true });

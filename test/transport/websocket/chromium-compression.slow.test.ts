@@ -14,8 +14,6 @@ skipFileIf(NO_BROWSER);
 
 const READINGS = 300;
 const PAUSE_MS = 20;
-/** The header, the content type and the tag of a record of TLS 1.3. */
-const TLS_RECORD_BYTES = 22;
 const SENSORS = [
   ['temperature', 'C', 21],
   ['humidity', '%', 45],
@@ -49,7 +47,7 @@ function readings(): (readonly [topic: string, payload: string])[] {
   });
 }
 
-/** Returns the bytes of TCP payload that Chromium receives for each reading. It has each reading before the next is published. */
+/** Returns the bytes of TCP payload that Chromium receives for each reading. They are published one by one, 50 a second. */
 async function bytesPerReading(context: TestContext, kind: string, compression: boolean): Promise<number> {
   let bytes = 0;
   const relay = createServer({ noDelay: true }, (page) => {
@@ -75,13 +73,13 @@ async function bytesPerReading(context: TestContext, kind: string, compression: 
   context.after(() => device.end(true));
   const sent = readings();
   const bytesBefore = bytes;
+  const beganMs = performance.now();
   for (const [index, [topic, payload]] of sent.entries()) {
+    const aheadMs = beganMs + index * PAUSE_MS - performance.now();
+    if (aheadMs > 0) await delay(aheadMs);
     device.publish(topic, payload);
-    await Promise.all([
-      page.evaluate(`received.length > ${index} || new Promise((done) => client.once('message', () => done()))`),
-      delay(PAUSE_MS),
-    ]);
   }
+  await page.waitForFunction(`received.length === ${READINGS}`);
   assert.deepEqual(await page.evaluate('received'), sent);
   const each = (bytes - bytesBefore) / READINGS;
   context.diagnostic(`${kind}, compression = ${compression}: ${each.toFixed(1)} bytes for each reading`);
@@ -95,12 +93,9 @@ async function bytesPerReading(context: TestContext, kind: string, compression: 
   return each;
 }
 
-for (const [kind, overhead] of [
-  ['ws', 0],
-  ['wss', TLS_RECORD_BYTES],
-] as const) {
-  test(`Chromium over ${kind}: a reading takes at most ${40 + overhead} bytes with compression, and over 150 without`, async (context) => {
-    assert.ok((await bytesPerReading(context, kind, true)) <= 40 + overhead);
+for (const kind of ['ws', 'wss']) {
+  test(`Chromium over ${kind}: a reading takes at most 40 bytes with compression, and over 150 without`, async (context) => {
+    assert.ok((await bytesPerReading(context, kind, true)) <= 40);
     assert.ok((await bytesPerReading(context, kind, false)) > 150);
   });
 }
