@@ -10,7 +10,8 @@ import { linkTo, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
 
-const AGAIN_MS = 10_000;
+/** An answer takes seconds if a whole fleet has subscribed. */
+const AGAIN_MS = 30_000;
 const TONES: Readonly<Record<MessageState, Tone>> = {
   dropped: 'bad',
   withheld: 'bad',

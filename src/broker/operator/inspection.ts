@@ -158,7 +158,7 @@ function rankOfSleeping({ homes, cursors: { survey } }: ShardContext, key: strin
     case 'behindMs':
       return TIME_MS_MAX - Math.min(TIME_MS_MAX, survey.ofSleeping(key)?.oldestMs ?? TIME_MS_MAX);
     case 'lastSeen':
-      return TIME_MS_MAX - (homes.sleeping.sleepOf(key)?.lastSeenMs ?? lastSeenInRows(homes.sleeping.rowsOf(key)));
+      return TIME_MS_MAX - (homes.sleeping.lastSeenMsOf(key) ?? lastSeenInRows(homes.sleeping.rowsOf(key)));
   }
 }
 

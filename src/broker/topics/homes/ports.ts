@@ -38,6 +38,7 @@ export interface SleepingSessions {
   keys(): Iterable<string>;
   /** `sleepOf` and `rowsOf` return null unless the session sleeps on this shard. */
   sleepOf(key: string): Sleep | null;
+  lastSeenMsOf(key: string): number | undefined;
   rowsOf(key: string): StoredSession | null;
 }
 

@@ -31,6 +31,8 @@ export class Sleepers implements SleepingSessions {
   readonly total: Counts = { ...NOTHING };
   readonly #countInTenant: (tenant: string, gauge: keyof SessionCounts, amount: number) => void;
   readonly #cohorts = new Map<string, Cohort>();
+  /** In memory, so that a list in this order reads no rows. */
+  readonly #lastSeenMs = new Map<string, number>();
   readonly #byTenant = new Map<string, TenantSleepers>();
   readonly #bySlot = new Map<number, Set<string>>();
   readonly #slots = new DeadlineHeap<number>();
@@ -76,6 +78,10 @@ export class Sleepers implements SleepingSessions {
     return this.#cohorts.get(key)?.rows.sleepOf(key) ?? null;
   }
 
+  lastSeenMsOf(key: string): number | undefined {
+    return this.#lastSeenMs.get(key);
+  }
+
   rowsOf(key: string): StoredSession | null {
     return this.#cohorts.get(key)?.rows.read(key) ?? null;
   }
@@ -85,6 +91,7 @@ export class Sleepers implements SleepingSessions {
     const cohort = cohorts.get(rows) ?? { rows, isOver: false };
     cohorts.set(rows, cohort);
     this.#cohorts.set(key, cohort);
+    if (sleep.lastSeenMs !== undefined) this.#lastSeenMs.set(key, sleep.lastSeenMs);
     if (!Number.isFinite(sleep.dueMs)) return;
     const slot = slotOf(sleep.dueMs);
     const keys = this.#bySlot.get(slot);
@@ -97,6 +104,7 @@ export class Sleepers implements SleepingSessions {
 
   delete(key: string, sleep: Sleep): void {
     this.#cohorts.delete(key);
+    this.#lastSeenMs.delete(key);
     this.#count(key, sleep, -1);
     const slot = slotOf(sleep.dueMs);
     const keys = this.#bySlot.get(slot);
