@@ -83,8 +83,9 @@ import type { TenantFacts } from './topics/tenants/tenants.js';
 
 /** A spare turn starts no further piece of deferred work after this time. A piece takes about a millisecond. */
 const SPARE_MS = 2;
-/** The interval at which the disk space of published delayed messages is freed. */
+/** The interval at which withheld messages are counted for each session. */
 const WITHHELD_TICKS = 10;
+/** The interval at which the disk space of published delayed messages is freed. */
 const TRIM_TICKS = 50;
 /** Limits the rounds of delivery in one turn to members of shared subscriptions that do not acknowledge. */
 const QUEUE_ROUNDS_MAX = 8;

@@ -17,7 +17,7 @@ interface KernelNeed {
   /** Which of the setting's numbers is compared. */
   readonly index?: number;
   readonly least: (connections: number) => number;
-  /** What happens below that. */
+  /** The effect of a value that is too low. */
   readonly effect: string;
 }
 

@@ -10,7 +10,7 @@ import { TenantField } from '../streams/streams.js';
 
 const TONES: Readonly<Record<AccessTestAnswer['verdict'], Tone>> = { allow: 'good', partly: 'warning', deny: 'bad' };
 
-/** May somebody do something, and which rule decides? Nothing changes by asking. An empty tenant or user gets a field. */
+/** Tests an action against the access rules, and shows the rule that decides. The form asks for a tenant or user that is empty. */
 export function TryOut({ tenant, user }: { readonly tenant: string; readonly user: string }): JSX.Element {
   const [answer, setAnswer] = useState<AccessTestAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {

@@ -162,7 +162,7 @@ function rankOfSleeping({ homes, cursors: { survey } }: ShardContext, key: strin
   }
 }
 
-/** Of a session that fell asleep before format 22. */
+/** Reads the time of a session that fell asleep before format 22. */
 function lastSeenInRows(stored: StoredSession | null): number {
   const row = stored === null ? null : sessionRowOf(stored.session);
   return row === null ? 0 : lastSeenOf(row);

@@ -126,7 +126,10 @@ function entryOf(line: string): Read {
   const isAboutTopic = ABOUT_TOPICS.has(what);
   const times = typeof fields.count === 'number' && fields.count > 1 ? ` (${fields.count} times)` : '';
   return {
-    ...{ time, who, what, about: isAboutTopic ? why : textOf(fields.request) || restOf(fields) },
+    time,
+    who,
+    what,
+    about: isAboutTopic ? why : textOf(fields.request) || restOf(fields),
     outcome: `${outcome}${why === '' || isAboutTopic ? '' : `: ${why}`}${times}`,
     done: null,
     changed: null,

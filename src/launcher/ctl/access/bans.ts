@@ -50,7 +50,13 @@ export const BAN_VERBS: VerbGroup = {
         const reason = flags.reason;
         const expected = flags.createOnly === true ? 0 : null;
         return tellDone(call, BANS.put, {
-          ...{ tenant: flags.tenant, kind: isKind(kind) ? kind : 'client', value, untilMs, reason, by: 'robust-ctl', expected },
+          tenant: flags.tenant,
+          kind: isKind(kind) ? kind : 'client',
+          value,
+          untilMs,
+          reason,
+          by: 'robust-ctl',
+          expected,
         });
       },
     }),

@@ -140,7 +140,7 @@ export class Traces {
     return { bytes: page.subarray(0, length), next: length < bytesMax ? -1 : offset + length };
   }
 
-  /** What a trace is of, such as `client sensor-*`, from the first line of its file. Empty if that line is unreadable or very long. */
+  /** Reads the target of a trace, such as `client sensor-*`, from the first line of its file. Empty if that line is unreadable or very long. */
   targetOf(name: string): string {
     try {
       const [, kind, value] = /^# \S+ trace of the (\w+) (".*")\n/.exec(this.read(name, 0, FIRST_LINE_BYTES_MAX).bytes.toString()) ?? [];

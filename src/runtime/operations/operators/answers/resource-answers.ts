@@ -120,12 +120,12 @@ export function amqpKindsClosedBy(node: AskedNode, { tenant, actions }: ValueByK
   return (['queue', 'exchange'] as const).filter((thing) => !has(thing));
 }
 
-/** What else a rule changes if it is the first of its kind. Call it before the rule is saved. */
+/** Describes the side effect of a rule that is the first of its kind. Call it before the rule is saved. */
 export function noteOfRule(node: AskedNode, rule: ValueByKind['acl-rule']): string {
   return hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule, amqpKindsClosedBy(node, rule).length > 0);
 }
 
-/** For a change that reads a record and writes it back. @throws BrokerError RMQ-1030 if the caller has read another revision. */
+/** Guards a change that reads a record and writes it back. @throws BrokerError RMQ-1030 if the caller has read another revision. */
 export function checkRevision(what: string, revision: number, expected: number | undefined): void {
   if (expected !== undefined && expected !== revision)
     throw new BrokerError('RMQ-1030', `(${what}: the current revision is ${revision}, not ${expected})`);

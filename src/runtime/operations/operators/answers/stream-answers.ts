@@ -76,7 +76,7 @@ async function showStream(node: AskedNode, { name, tenant }: StreamAsk): Promise
   return { ...rowOf(node, definition, partitions), partitionRows, transactions, warnings, deletionWarnings, revision, silent };
 }
 
-/** What a stream holds for another object, which loses it with the stream. */
+/** Lists the data that other objects keep in the stream, and lose with it. */
 function lossesOf({ catalogue }: AskedNode, { tenant, name }: StreamAsk): string[] {
   const ownerAfter = (prefix: string): StreamAsk => ({ tenant, name: name.startsWith(prefix) ? name.slice(prefix.length) : '' });
   const connector = catalogue.get('connector', ownerAfter(DEAD_LETTERS_PREFIX));
