@@ -254,7 +254,7 @@ export class MqttStage {
       refuse: unused,
       peerOf: () => ({ address: '127.0.0.1', port: 1 }),
       outputBytesOf: () => 0,
-      sendProgressOf: () => ({ openBytes: 0, confirmedBytes: 0 }),
+      sendProgressOf: () => ({ openBytes: 0, confirmedBytes: 0, roundTripMs: 0 }),
       inputBudget: { bytesMax: Number.POSITIVE_INFINITY, isFull: false, hold: unused, release: unused },
       setBudgets: unused,
       onTick: unused,

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include <cstddef>
+#include <cstdint>
 
 #include "arguments.h"
 
@@ -17,12 +18,13 @@ napi_value socketProgressOf(napi_env env, int fd) {
   socklen_t length = sizeof info;
   int queued = 0;
   if (fd < 0 || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &length) != 0 || ioctl(fd, SIOCOUTQ, &queued) != 0) return nullptr;
-  if (length < offsetof(tcp_info, tcpi_bytes_acked) + sizeof info.tcpi_bytes_acked) return nullptr;
-  napi_value pair = nullptr;
-  napi_create_array_with_length(env, 2, &pair);
-  napi_set_element(env, pair, 0, toNumber(env, queued));
-  napi_set_element(env, pair, 1, toNumber(env, static_cast<double>(info.tcpi_bytes_acked)));
-  return pair;
+  if (length < offsetof(tcp_info, tcpi_min_rtt) + sizeof info.tcpi_min_rtt) return nullptr;
+  napi_value numbers = nullptr;
+  napi_create_array_with_length(env, 3, &numbers);
+  napi_set_element(env, numbers, 0, toNumber(env, queued));
+  napi_set_element(env, numbers, 1, toNumber(env, static_cast<double>(info.tcpi_bytes_acked)));
+  napi_set_element(env, numbers, 2, toNumber(env, info.tcpi_min_rtt == UINT32_MAX ? 0 : info.tcpi_min_rtt / 1000));
+  return numbers;
 }
 
 }  // namespace robust

@@ -5,7 +5,8 @@
 
 namespace robust {
 
-// [bytes that the kernel still holds, bytes that the peer has ever confirmed], both as on the wire. Undefined unless it is a TCP socket.
+// [bytes that the kernel still holds, bytes that the peer has ever confirmed, shortest round trip in ms]. Bytes are as on the wire.
+// Undefined unless it is a TCP socket.
 napi_value socketProgressOf(napi_env env, int fd);
 
 }  // namespace robust

@@ -72,6 +72,8 @@ const LEVELS = {
   'last-seen': 13,
   /** Operators can publish several messages at once, learn their places, and ask which sessions have acknowledged one. */
   'message-places': 13,
+  /** The feeds of `$latest/` forget the retained messages that an operator has deleted. */
+  'latest-values': 13,
   /** Shards tell operators the last payloads that did not match a schema. */
   'schema-faults': 13,
   /** The catalogue has the command that creates several access rules, and writes a user, as a whole. */

@@ -79,7 +79,7 @@ export interface NativeReactor {
   sendWithFiles(connection: number, parts: readonly (Uint8Array | number | Float64Array)[]): void;
   outputBytesOf(connection: number): number | undefined;
   /** The bytes that the kernel still holds, and those that the peer has confirmed. Undefined unless the connection has a TCP socket. */
-  sendProgressOf(connection: number): readonly [number, number] | undefined;
+  sendProgressOf(connection: number): readonly [open: number, confirmed: number, roundTripMs: number] | undefined;
   setFrameLimit(connection: number, frameBytesMax: number): void;
   /** Lets a connection read the rest of the long frame for which it asked. */
   grantInput(connection: number): void;

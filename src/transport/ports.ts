@@ -335,6 +335,8 @@ export interface SendProgress {
   readonly openBytes: number;
   /** Since the connection began. */
   readonly confirmedBytes: number;
+  /** The shortest that TCP has seen, or 0. */
+  readonly roundTripMs: number;
 }
 
 export interface Transport {

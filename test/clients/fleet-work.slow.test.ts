@@ -98,6 +98,19 @@ test('publish: a command carries its MQTT 5 properties, and explain lists who ha
   assert.match(missing.err, /RMQ-1023 .*no committed message/);
 });
 
+test('explain: a clean session that raises its QoS from 0 has not acknowledged an earlier message', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const client = await connect(context, broker, 'raises', 0);
+  await client.subscribe('notices/#', 0);
+  const { place } = await read(broker, 'mqtt', 'publish', 'notices/firmware', 'update');
+  await client.hear('publish');
+  await sleep(5);
+  client.packets.length = 0;
+  await client.subscribe('notices/#', 1);
+  const where = ['--stream', place.stream, '--partition', String(place.partition), '--offset', String(place.offset)];
+  assert.deepEqual((await read(broker, 'explain', ...where)).sessions.items, []);
+});
+
 test('publish: each message of a batch gets its place or its error, and a mistyped device has no subscriber', async (context) => {
   const broker = await BrokerProcess.start(context);
   const device = await connect(context, broker, 'device');

@@ -118,6 +118,42 @@ test('latest: a client that stops reading stays connected, holds no publisher ba
   assert.ok(seen.length < 5000, `${seen.length} of 20,000`);
 });
 
+test('latest: the unacknowledged messages of another subscription do not hold it back', async (context) => {
+  const broker = await sharedBroker(OWN);
+  const client = await RawClient.connect(context, urlOf(broker));
+  await client.subscribe('events', 1);
+  client.packets.length = 0;
+  await client.subscribe('$latest/beside/#', 0);
+  const publisher = await RawClient.connect(context, urlOf(broker));
+  await publish(publisher, 0, 10, { topic: 'events' });
+  await client.until(() => client.publishes.length === 10, 'the events');
+  for (let number = 0; number < 8; number += 1) {
+    await sleep(100);
+    await publish(publisher, number, number + 1, { topic: 'beside/a' });
+    await client.until(() => shown(client.publishes).get('beside/a') === number, 'the value');
+  }
+});
+
+test('latest: a new viewer of a watched filter does not get a retained message that an operator has deleted', async (context) => {
+  const node = await BrokerProcess.start(context);
+  const publisher = await RawClient.connect(context, node.url);
+  const retain = (topic: string) => publisher.say({ cmd: 'publish', topic, payload: '1', qos: 0, retain: true, dup: false });
+  retain('e/before');
+  await publish(publisher, 1, 2, { topic: 'e/stored' });
+  const early = await Promise.all([0, 1, 2, 3, 4, 5].map(() => view(context, node.url, 'e/#', 0)));
+  for (const topic of ['e/all/1', 'e/all/2', 'e/kept']) retain(topic);
+  for (const { client, seen } of early) await client.until(() => shown(seen).size === 5, 'all values');
+  await said(node, 'mqtt', 'retained', 'delete', 'e/before', '--yes');
+  await said(node, 'mqtt', 'retained', 'clear', 'e/all/#', '--yes');
+  const late = await Promise.all([0, 1, 2].map(() => view(context, node.url, 'e/#', 0)));
+  for (const { client, seen } of late) await client.until(() => seen.length >= 2, 'the last values');
+  await publish(publisher, 2, 3, { topic: 'e/end' });
+  for (const { client, seen } of late) {
+    await client.until(() => shown(seen).has('e/end'), 'the end');
+    assert.deepEqual([...shown(seen).keys()].sort(), ['e/end', 'e/kept', 'e/stored']);
+  }
+});
+
 test('latest: UNSUBSCRIBE ends it, and leaves the plain filter of a persistent session', async (context) => {
   const broker = await sharedBroker(OWN);
   const fields = { clientId: 'both', clean: false, properties: { sessionExpiryInterval: 60 } };

@@ -17,6 +17,6 @@ export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Eleme
 
 /** Reads the `RightsFields`. */
 export function grantOf(fields: FormData): { readonly publish: string[]; readonly subscribe: string[]; readonly allowRest: boolean } {
-  const filtersIn = (name: string): string[] => textOf(fields, name).match(/[^\s,]+/g) ?? [];
+  const filtersIn = (name: string): string[] => textOf(fields, name).match(/\S*[^\s,]/g) ?? []; // A comma inside a filter belongs to it.
   return { publish: filtersIn('publish'), subscribe: filtersIn('subscribe'), allowRest: fields.has('others') };
 }

@@ -24,7 +24,7 @@ export const ACCESS = {
     secretKeyLogin: 'Password and RocketMQ key',
     mayPublish: 'May publish to',
     maySubscribe: 'May subscribe to',
-    filtersHint: 'Topic filters, separated by spaces or commas. Each becomes an access rule.',
+    filtersHint: 'Topic filters, separated by spaces. Each becomes an access rule.',
     others: 'Keep all topics open to everyone, and AMQP as it is. Otherwise these first rules deny everything else, also to other clients.',
   },
   clientRoles: {

@@ -28,7 +28,7 @@ const messageFields = {
   expirySeconds: z.int().min(0).max(0xffff_ffff).default(0).describe('Message expiry interval in seconds; 0: no expiry'),
   contentType: shortText.default(''),
   responseTopic: shortText.optional().describe('Topic for the response'),
-  correlationData: PAYLOAD.optional().describe('Text, or bytes as base64, that the receiver returns with its response'),
+  correlationData: secret(PAYLOAD.optional().describe('Text, or bytes as base64, that the receiver returns with its response')),
   isUtf8: z.boolean().optional().describe('Sets the Payload Format Indicator'),
   userProperties: z
     .array(z.tuple([shortText, shortText]))
@@ -58,12 +58,22 @@ export const PUBLISH = defineQuestion({
 export type PublishAsk = AskOf<typeof PUBLISH>;
 export type PublishAnswer = AnswerOf<typeof PUBLISH>;
 
+const DESTINATIONS = z.array(z.object({ topic: z.string(), retain: z.boolean().optional() })).max(BATCH_MESSAGES_MAX);
+
+/** The audit log shows where the messages of a batch went. */
+function auditedPartOf(messages: unknown): unknown {
+  return DESTINATIONS.safeParse(messages).data ?? null;
+}
+
 export const PUBLISH_BATCH = defineQuestion({
   name: 'mqtt-publish-batch',
   summary: 'Publishes several messages, those of each topic in order; each is stored or refused by itself',
   asks: z.strictObject({
     tenant: tenantAsk,
-    messages: secret(z.array(z.strictObject(messageFields)).min(1).max(BATCH_MESSAGES_MAX).describe('The messages, as JSON')),
+    messages: secret(
+      z.array(z.strictObject(messageFields)).min(1).max(BATCH_MESSAGES_MAX).describe('The messages, as JSON'),
+      auditedPartOf,
+    ),
   }),
   answers: openObject({
     results: z

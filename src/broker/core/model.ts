@@ -79,7 +79,10 @@ export interface SubscribeRequest {
 
 /** A subscription that exists. */
 export interface HeldSubscription extends SubscribeRequest {
-  /** When it was made, or began to keep messages for a persistent session. Milliseconds since the epoch; 0 if it is older than format 22. */
+  /**
+   * When it was made, left QoS 0, or began to keep messages for a persistent session. Milliseconds since the epoch. One that is older than
+   * format 22 has the negative of a time at which it already existed, or 0.
+   */
   readonly sinceMs: number;
 }
 

@@ -1,3 +1,4 @@
+import { runTask } from '../../base/task.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { ShardContext } from '../topics/context.js';
@@ -83,6 +84,10 @@ async function deleteRetained(
   return deleted;
 }
 
+function forgetLatest(context: ShardContext, { filter, untilMs }: { readonly filter: string; readonly untilMs: number }): Promise<null> {
+  return new Promise((resolve) => runTask(context, context.latest.forgetRetained(filter, untilMs), undefined, () => resolve(null)));
+}
+
 /** Waits for the messages that leaders are still collecting. A leader that does not answer delays a reader by only a second. */
 async function awaitCollected(context: ShardContext, filter: string): Promise<void> {
   await new Promise<void>((resolve) => {
@@ -126,4 +131,5 @@ export const RETAINED_QUERIES = [
   { name: 'retained', on: 'lanes', isRepeatable: true, run: listRetained },
   { name: 'retained-of', on: 'lanes', isRepeatable: true, run: showRetained },
   { name: 'delete-retained', on: 'lanes', run: deleteRetained },
+  { name: 'forget-latest', on: 'all', isRepeatable: true, run: forgetLatest },
 ] as const;

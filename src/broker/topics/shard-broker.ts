@@ -349,8 +349,10 @@ export class ShardBroker<S> implements Broker<S> {
     const isAnnounced = !isNew || (!shared && this.#subscriptions.hasFilter(filter));
     const isFirst = !this.#isSubscribed(filter);
     const nowMs = this.#clock.nowMs();
-    if (isNew) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
+    const beginsToAcknowledge = known?.options.qos === 0 && options.qos > 0;
+    if (isNew || beginsToAcknowledge) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
     if (known !== undefined) {
+      if (beginsToAcknowledge) known.sinceMs = nowMs;
       this.#subscriptions.replaceOptions(known, options);
     } else if (this.#subscriptions.add(subscriber, filter, options, request.sinceMs ?? nowMs) === null) {
       order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);

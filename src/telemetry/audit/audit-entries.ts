@@ -87,6 +87,12 @@ export function entriesOfLines(lines: readonly string[]): readonly (AuditEntry &
   });
 }
 
+/** Whether the line records a request that may have changed further records. */
+export function hasConsequences(line: string): boolean {
+  const { done } = entryOf(line);
+  return done !== null && CONSEQUENCES.some(([request]) => request.test(done));
+}
+
 /** Whether it is the question that made this change. */
 function isOf({ done, about, time }: Read, change: Read): boolean {
   const noun = change.changed?.split('-').at(-1) ?? '';

@@ -236,12 +236,13 @@ export class NativeTransport implements Transport {
 
   sendProgressOf(connection: ConnectionId): SendProgress {
     const written = this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut];
-    const [kernelBytes, confirmedBytes] = this.#reactor.sendProgressOf(connection) ?? [0, written];
+    const [kernelBytes, confirmedBytes, roundTripMs] = this.#reactor.sendProgressOf(connection) ?? [0, written, 0];
     // The kernel counts a compressed WebSocket's bytes on the wire, and the caller counts what it has submitted.
     const scale = Math.max(1, written / Math.max(1, kernelBytes + confirmedBytes));
     return {
       openBytes: this.outputBytesOf(connection) + Math.round(kernelBytes * scale),
       confirmedBytes: Math.round(confirmedBytes * scale),
+      roundTripMs,
     };
   }
 

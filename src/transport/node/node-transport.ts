@@ -254,7 +254,8 @@ export class NodeTransport implements Transport {
   }
 
   sendProgressOf(connection: ConnectionId): SendProgress {
-    return { openBytes: this.outputBytesOf(connection), confirmedBytes: this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut] };
+    const confirmedBytes = this.traffic[connection * TRAFFIC_CELLS + TRAFFIC.bytesOut];
+    return { openBytes: this.outputBytesOf(connection), confirmedBytes, roundTripMs: 0 };
   }
 
   registerSpace(bytes: Uint8Array): SpaceId {

@@ -11,7 +11,7 @@ import { StoredValues } from './stored-values.js';
 import { TopicValues } from './topic-values.js';
 
 /** Stored values are shown when all are read, so that each topic has one. If that takes longer than this, they are shown as they come. */
-const READING_MS = 500;
+const READING_MS = 3000;
 const OPTIONS = { qos: 2, noLocal: false, retainAsPublished: true, retainHandling: 0, identifier: 0 } as const;
 
 /** One subscription of the broker for all viewers of a filter on this shard. A message costs it the same for any number of them. */

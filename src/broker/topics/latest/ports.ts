@@ -18,6 +18,8 @@ export interface Latest {
   onDisconnected(session: Session): void;
   /** Disconnects the viewers of filters that may have missed messages, so that they read the last values again. @returns how many. */
   endViewers(mayHaveMissed: (filter: string) => boolean, why: string): Task<number>;
+  /** An operator has deleted the retained messages that this filter had at that time. */
+  forgetRetained(filter: string, untilMs: number): Task;
   /** Log groups have moved to new lanes. */
   onSplit(): void;
 }

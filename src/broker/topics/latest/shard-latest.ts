@@ -1,7 +1,8 @@
 import { awaitEach } from '../../../base/ask-all.js';
+import { matchesFilter } from '../../../base/filter-match.js';
 import { RateLimitedLog } from '../../../base/rate-limited-log.js';
-import { eachInSteps, PASS_STEP, runTask, type Task } from '../../../base/task.js';
-import { plainFilter } from '../../../base/tenant-names.js';
+import { eachInSteps, PASS_STEP, runTask, SIFT_STEP, type Task } from '../../../base/task.js';
+import { plainFilter, tenantOfFilter } from '../../../base/tenant-names.js';
 import type { Receiver, SubscribeRequest } from '../../core/model.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
@@ -104,6 +105,17 @@ export class ShardLatest implements Latest {
       yield* eachInSteps(viewers, PASS_STEP, ({ connection }) => connection?.end(CAUSE.quotaExceeded, why));
     }
     return ended;
+  }
+
+  *forgetRetained(filter: string, untilMs: number): Task {
+    for (const feed of [...this.#feeds.values()].filter((other) => tenantOfFilter(other.filter) === tenantOfFilter(filter))) {
+      const { values } = feed;
+      yield* eachInSteps(values.slots.entries(), SIFT_STEP, ([slot, value]) => {
+        if (value !== null && matchesFilter(plainFilter(filter), value.topic)) values.forgetRetained(slot, untilMs);
+      });
+      if (feed.viewers.size > 0) this.#count(feed);
+      yield;
+    }
   }
 
   onSplit(): void {

@@ -70,6 +70,15 @@ export class TopicValues {
     }
   }
 
+  /** Forgets a value that is stored only as a retained message, unless it is newer than `untilMs`. */
+  forgetRetained(slot: number, untilMs: number): void {
+    const value = this.slots[slot];
+    if (value === null || value.run.receivedAtMs > untilMs) return;
+    const firstByte = value.run.bytes[0];
+    if (value.source === SOURCE.retained || (value.source === SOURCE.live && qosOf(firstByte) === 0 && (firstByte & 1) === 1))
+      this.#remove(slot, value);
+  }
+
   #set(topic: string, run: StoredRun, source: number, timeMs: number): number {
     const slot = this.#slotByTopic.get(topic) ?? this.#free.pop() ?? this.slots.length;
     const known = this.slots[slot] ?? null;

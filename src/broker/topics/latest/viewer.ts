@@ -5,7 +5,7 @@ import { SendWindow, type WindowSizes } from './send-window.js';
 import type { Allowance, View } from './view.js';
 
 const BYTES: WindowSizes = { min: 512, first: JOINED_BYTES_MAX, max: 1024 * 1024 };
-const MESSAGES: WindowSizes = { min: 2, first: 2 * JOINED_MESSAGES_MAX, max: 8192 };
+const MESSAGES: WindowSizes = { min: 4, first: 2 * JOINED_MESSAGES_MAX, max: 8192 };
 /** The limits of one step, which bound a turn. */
 const STEP_BYTES = 64 * 1024;
 const STEP_LOOKS = 1024;
@@ -25,11 +25,12 @@ export class Viewer {
   readonly #messages: SendWindow;
 
   constructor(context: ShardContext, session: Session) {
-    const nowMs = context.clock.monotonicMs();
+    const { roundTripMs, confirmedBytes, openBytes } = context.transport.sendProgressOf(session.slot);
     this.session = session;
     this.#context = context;
-    this.#bytes = new SendWindow(BYTES, context.transport.sendProgressOf(session.slot).confirmedBytes, nowMs);
-    this.#messages = new SendWindow(MESSAGES, 0, nowMs);
+    this.#bytes = new SendWindow(BYTES, roundTripMs);
+    this.#bytes.update(context.clock.monotonicMs(), confirmedBytes, openBytes);
+    this.#messages = new SendWindow(MESSAGES, roundTripMs);
   }
 
   get hasMore(): boolean {
@@ -50,9 +51,9 @@ export class Viewer {
     const messages = this.#messages;
     if (isTick || bytes.room < JOINED_BYTES_MAX) {
       const { openBytes, confirmedBytes } = this.#context.transport.sendProgressOf(session.slot);
-      bytes.update(nowMs, openBytes, confirmedBytes);
+      bytes.update(nowMs, confirmedBytes, openBytes);
     }
-    messages.update(nowMs, this.#unacknowledged);
+    messages.update(nowMs, session.acknowledged, this.#unacknowledged);
     this.isBlocked = false; // Otherwise the drain below would ask for another pass.
     const looks = session.isReady && bytes.isOpen && messages.isOpen ? this.#send(nowMs) : 0;
     this.isBlocked = looks === 0 && this.hasMore;
@@ -73,6 +74,7 @@ export class Viewer {
       bytesMax: this.#bytes.size,
       messagesMax: this.#messages.size,
     };
+    const before = this.#unacknowledged;
     const served = [...views].filter(([, view]) => view.hasMore);
     for (const [filter, view] of served) {
       const { looks } = allowance;
@@ -80,10 +82,9 @@ export class Viewer {
       // A subscription that has had its turn goes last, so that a busy one does not starve the others.
       if (allowance.looks < looks && views.size > 1 && views.delete(filter)) views.set(filter, view);
     }
-    const before = this.#messages.open;
     session.drain();
     this.#bytes.onSent(room - allowance.bytes, nowMs);
-    this.#messages.onSent(Math.max(0, this.#unacknowledged - before), nowMs);
+    this.#messages.onSent(Math.min(this.#messages.room - allowance.messages, this.#unacknowledged - before), nowMs);
     return STEP_LOOKS - allowance.looks;
   }
 }

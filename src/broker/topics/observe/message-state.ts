@@ -63,6 +63,8 @@ export function judgeMessage(context: ShardContext, view: SessionView, message: 
   if (open !== null) return open;
   if (ageMs < 0) return null;
   if (acknowledging.length === 0) return unknown('it has subscribed with QoS 0, so it acknowledges nothing');
+  if (sinceMs === 0 || message.orderUs < -sinceMs * 1000)
+    return unknown('it subscribed before the upgrade to 0.12, perhaps after the message');
   if (!message.isTimedHere) return unknown('a producer has set the time of the record, which may be older than the subscription');
   if (ageMs < (session.durable === null ? ROUTING_MS : 1)) return unknown('it subscribed at about the time of the message');
   return (

@@ -76,6 +76,11 @@ export function sessionOfRows(
   return session;
 }
 
+/** Gives the subscriptions from before format 22 a time. See `HeldSubscription.sinceMs`. */
+export function subscriptionsOfRow({ nowMs }: ShardContext, row: SessionRow): readonly SubscribeRequest[] {
+  return row.subscriptions.map((request) => (request.sinceMs ? request : { ...request, sinceMs: -(lastSeenOf(row) || nowMs) }));
+}
+
 /** A session with a will also gets the identity of its client, by which the access rules judge the will when it is due. */
 export function takeOwner(session: Session, row: SessionRow): void {
   const { owner = null, isOwnerStored, isSuperuser = false, roles, will, willLogin = UNKNOWN_LOGIN } = row;
@@ -100,5 +105,5 @@ export function viewOfSleeping(context: ShardContext, key: string): SessionView 
   const { durable } = session;
   session.expireAt(row.endsAtMs);
   for (const [filter, since] of durable?.coming ?? []) durable?.restoreFilter(filter, since);
-  return { session, subscriptions: row.subscriptions };
+  return { session, subscriptions: subscriptionsOfRow(context, row) };
 }

@@ -7,7 +7,7 @@ import { countInTenant } from '../gate/connections.js';
 import type { PackedWoken, Restore } from '../homes/requests.js';
 import { restartRetained } from '../retained/retained-replay.js';
 import { type Arrival, asRestored, restoreSubscriptions } from './arrival.js';
-import { sessionOfRows, takeOwner } from './from-rows.js';
+import { sessionOfRows, subscriptionsOfRow, takeOwner } from './from-rows.js';
 import { publishWill } from './publish-will.js';
 import { type SessionRow, sessionRowOf, TRANSIENT } from './rows.js';
 import { keepSession, onDeadline, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
@@ -27,7 +27,7 @@ export function wakeForClient(context: ShardContext, key: string, woken: PackedW
   if (session.durable !== null) session.durable.hasCommittedWatches = hasCommittedWatches;
   // The connection cancels these, unless it has gone.
   resumeDeadlines(session, row);
-  return { session, subscriptions: row.subscriptions, hasSlept: true };
+  return { session, subscriptions: subscriptionsOfRow(context, row), hasSlept: true };
 }
 
 /**
@@ -78,7 +78,8 @@ function endStored(context: ShardContext, key: string, row: SessionRow): void {
 
 function restoreDurable(context: ShardContext, { key, progress, placedRevision }: Restore, row: SessionRow): void {
   const session = sessionOfRows(context, key, row, progress, placedRevision);
-  const { subscriptions, will } = row;
+  const { will } = row;
+  const subscriptions = subscriptionsOfRow(context, row);
   const hasSlept = placedRevision !== undefined;
   keepSession(context, session);
   restoreSubscriptions(context, { session, subscriptions, hasSlept }, () => {});

@@ -1,7 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Vhost } from '../access/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { Client, Done, QueueFacts } from '../model/ports.js';
+import { checkExpectedPolicy } from '../topology/declarations.js';
 import type { BindingSpec } from '../topology/ports.js';
 import { tablesEqual } from '../wire/tables.js';
 import { shortText, tableOfJson } from './json-fields.js';
@@ -103,11 +103,10 @@ async function putPolicy(site: OperatorSite, ask: Named & Policy & { readonly ex
   const { name, isOperator, pattern, applyTo, priority, definition, expected } = ask;
   const vhost = vhostOf(site, ask.tenant);
   const known = [...site.topology.view(vhost.id).policies()].find((other) => other.name === name && other.isOperator === isOperator);
-  if (expected === null && known !== undefined) throw new Refusal('PRECONDITION_FAILED', `policy '${name}' already exists`);
-  if (Object.entries(expected ?? {}).some(([field, value]) => known === undefined || !isDeepStrictEqual(Reflect.get(known, field), value)))
-    throw new Refusal('PRECONDITION_FAILED', `policy '${name}' has been changed since it was read`);
-  const policy = { name, isOperator, pattern, applyTo, priority, definition };
-  await inModel(site, (done) => site.topology.change(vhost, { kind: 'put-policy', policy }, done));
+  const change = { kind: 'put-policy', policy: { name, isOperator, pattern, applyTo, priority, definition }, expected } as const;
+  const conflict = checkExpectedPolicy(change, known); // The home checks it again, unless it runs 0.11.
+  if (conflict !== null) throw conflict;
+  await inModel(site, (done) => site.topology.change(vhost, change, done));
   return known === undefined;
 }
 

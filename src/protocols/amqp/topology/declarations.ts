@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Vhost } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import { fieldOf, textOf } from '../wire/fields.js';
 import { withDeclarer } from './declarers.js';
 import { DELAYED, type Exchange, type Graph, policyKey, Queue } from './graph.js';
-import type { BindingSpec, Change, ExchangeSpec, OwnerId, QueueEntry } from './ports.js';
+import type { BindingSpec, Change, ExchangeSpec, OwnerId, PolicySpec, QueueEntry } from './ports.js';
 import { COMPARED_ARGUMENTS, checkNewQueue, completeQueue, moduleOf, typeIn } from './queue-arguments.js';
 import { EXCHANGE_TYPES } from './routing.js';
 import { textOfPolicy } from './rows.js';
@@ -41,13 +42,21 @@ export function judge(state: TopologyState, vhost: VhostFacts, change: Change): 
       return judgeBinding(graph, vhost.name, change.kind, change.binding, change.owner);
     case 'put-policy': {
       const known = graph.policies.get(policyKey(change.policy));
-      return known !== undefined && textOfPolicy(known.spec) === textOfPolicy(change.policy) ? 'unchanged' : 'needed';
+      const isSame = known !== undefined && textOfPolicy(known.spec) === textOfPolicy(change.policy);
+      return checkExpectedPolicy(change, known?.spec) ?? (isSame ? 'unchanged' : 'needed');
     }
     case 'delete-policy':
       return graph.policies.has(policyKey(change)) ? 'needed' : 'unchanged';
     case 'release-owner':
       return 'needed';
   }
+}
+
+export function checkExpectedPolicy({ policy, expected }: Change & { kind: 'put-policy' }, known: PolicySpec | undefined): Refusal | null {
+  if (expected === null && known !== undefined) return failed(`policy '${policy.name}' already exists`);
+  const differs = ([field, value]: [string, unknown]): boolean =>
+    known === undefined || !isDeepStrictEqual(Reflect.get(known, field), value);
+  return Object.entries(expected ?? {}).some(differs) ? failed(`policy '${policy.name}' has been changed since it was read`) : null;
 }
 
 /** Refuses the use of an exclusive queue by another connection. @param owner null for an operator. */

@@ -140,7 +140,8 @@ export type Change =
   /** Removes the entry with its bindings, and the broker's queue if that still exists. */
   | { readonly kind: 'delete-queue'; readonly storage: QueueName }
   | { readonly kind: 'bind' | 'unbind'; readonly binding: BindingSpec; readonly owner: OwnerId | null }
-  | { readonly kind: 'put-policy'; readonly policy: PolicySpec }
+  /** `expected`: the fields that the stored policy must have, or null if there must be none. */
+  | { readonly kind: 'put-policy'; readonly policy: PolicySpec; readonly expected?: Readonly<Record<string, unknown>> | null | undefined }
   | { readonly kind: 'delete-policy'; readonly name: string; readonly isOperator: boolean }
   /** The connection has closed, so its exclusive queues are deleted. */
   | { readonly kind: 'release-owner'; readonly owner: OwnerId };

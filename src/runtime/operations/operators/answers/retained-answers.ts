@@ -15,6 +15,7 @@ import { BrokerError } from '../../../../base/errors.js';
 import { plainName, routingFilter, routingName } from '../../../../base/tenant-names.js';
 import type { ClearAsk } from '../../../../broker/operator/clear-retained.js';
 import type { RetainedFacts } from '../../../../broker/operator/retained.js';
+import { hasFeature } from '../../../../metadata/feature-level.js';
 import { type Deletion, LongDeletions } from '../long-deletions.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
@@ -48,16 +49,30 @@ async function showRetained(node: AskedNode, { tenant, topic }: RetainedAsk): Pr
 
 async function deleteRetained(node: AskedNode, { tenant, topic, receivedAtMs }: AskOf<typeof RETAINED_DELETE>): Promise<Done> {
   checkTopic(topic);
-  const { bodies, silent } = await node.askAll('delete-retained', { filter: routingName(tenant, topic), receivedAtMs });
-  if (bodies.some(([, count]) => count > 0)) return { text: `deleted the retained message of ${topic}` };
-  if (receivedAtMs !== undefined && (await showRetained(node, { tenant, topic })).message.receivedAtMs !== receivedAtMs)
-    throw new BrokerError('RMQ-1030', `(the topic ${topic} has a newer retained message)`);
+  const checkTime = async (): Promise<void> => {
+    if (receivedAtMs !== undefined && (await showRetained(node, { tenant, topic })).message.receivedAtMs !== receivedAtMs)
+      throw new BrokerError('RMQ-1030', `(the topic ${topic} has a newer retained message)`);
+  };
+  await checkTime(); // A shard of 0.11 ignores the time.
+  const [filter, beganMs] = [routingName(tenant, topic), node.clock.nowMs()];
+  const { bodies, silent } = await node.askAll('delete-retained', { filter, receivedAtMs });
+  if (bodies.some(([, count]) => count > 0)) {
+    await forgetLatest(node, filter, beganMs);
+    return { text: `deleted the retained message of ${topic}` };
+  }
+  await checkTime();
   throw noMessage(node, topic, silent);
+}
+
+/** Keeps deleted messages from new subscribers of `$latest/`. */
+async function forgetLatest(node: AskedNode, filter: string, untilMs: number): Promise<void> {
+  if (hasFeature(node.catalogue, 'latest-values')) await node.askAll('forget-latest', { filter, untilMs });
 }
 
 /** @throws BrokerError RMQ-1019 if a deletion cannot be stored. The error says how many messages were deleted. */
 async function* clearInRounds(node: AskedNode, filter: string, deletedBefore: number): Deletion<Cleared> {
   const silentShards = new Set<number>();
+  const beganMs = node.clock.nowMs();
   let deleted = deletedBefore;
   let ask: ClearAsk = { filter, places: null };
   for (;;) {
@@ -67,7 +82,10 @@ async function* clearInRounds(node: AskedNode, filter: string, deletedBefore: nu
     if (bodies.some(([, { isRefused }]) => isRefused))
       throw new BrokerError('RMQ-1019', `(deleted ${deleted} retained messages; further deletions could not be stored)`);
     const places = bodies.flatMap(([, round]) => round.places);
-    if (places.length === 0) return { deleted, silent: [...silentShards] };
+    if (places.length === 0) {
+      await forgetLatest(node, filter, beganMs);
+      return { deleted, silent: [...silentShards] };
+    }
     yield { deleted, silent: [...silentShards] };
     ask = { filter, places };
   }

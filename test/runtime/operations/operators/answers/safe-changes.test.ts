@@ -3,9 +3,10 @@ import { before, test } from 'node:test';
 import { PERMISSION_PUT } from '../../../../../src/admin/questions/amqp-access.js';
 import { AMQP_QUEUE_DECLARE, AMQP_TAKE } from '../../../../../src/admin/questions/amqp-queues.js';
 import { AMQP_POLICY_PUT } from '../../../../../src/admin/questions/amqp-routing.js';
-import { AUDIT_LIST } from '../../../../../src/admin/questions/audit.js';
+import { AUDIT_LIST, type AuditPage } from '../../../../../src/admin/questions/audit.js';
 import { ACL_RULE_CREATE, ACL_RULES, USER_IMPORT, USER_LIST, USER_PUT } from '../../../../../src/admin/questions/mqtt-access.js';
 import { DELAYED_CANCEL, DELAYED_LIST } from '../../../../../src/admin/questions/mqtt-delayed.js';
+import { PUBLISH, PUBLISH_BATCH } from '../../../../../src/admin/questions/mqtt-messages.js';
 import { TENANT_CLEAR, TENANTS } from '../../../../../src/admin/questions/mqtt-rules.js';
 import { TOKEN_ADD } from '../../../../../src/admin/questions/operators.js';
 import { SCHEMA_BIND, SCHEMA_UNBIND } from '../../../../../src/admin/questions/schema-bindings.js';
@@ -105,6 +106,8 @@ test('conflicts: an SQL rule, a policy and a permission change only from the sta
   await assert.rejects(askOf(node, AMQP_POLICY_PUT, { ...policy, expected: null }), /already exists/);
   await askOf(node, AMQP_POLICY_PUT, { ...policy, definition: { 'max-length': 2 }, expected: policy });
   await assert.rejects(askOf(node, AMQP_POLICY_PUT, { ...policy, expected: policy }), /has been changed/);
+  const racing = ['a', 'b', 'c'].map((pattern) => askOf(node, AMQP_POLICY_PUT, { ...policy, name: 'race', pattern, expected: null }));
+  assert.deepEqual((await Promise.allSettled(racing)).map(({ status }) => status).sort(), ['fulfilled', 'rejected', 'rejected']);
 
   await askOf(node, TENANTS.put, { name: 'shop' });
   await askOf(node, USER_PUT, { tenant: 'shop', name: 'ann' });
@@ -150,4 +153,20 @@ test('audit log: it has a forbidden request, and the author of all that went wit
     (await entries('doomed')).filter((entry) => !entry.isRepeat && entry.who !== 'control socket'),
     [],
   );
+  const authors = new Set<string>();
+  for (let after: string | null = ''; after !== null;) {
+    const page: AuditPage = await askOf(node, AUDIT_LIST, { match: 'of tenant doomed', event: '*.deleted', limit: 1, after });
+    for (const { entry } of page.items) authors.add(entry.who);
+    after = page.next;
+  }
+  assert.deepEqual([...authors], ['control socket']);
+});
+
+test('audit log: it has the topics of a batch, and neither payloads nor correlation data', async () => {
+  const hidden = { payload: 'hidden', correlationData: 'hidden' };
+  await askOf(node, PUBLISH, { topic: 'audited/0', ...hidden });
+  await askOf(node, PUBLISH_BATCH, { messages: [{ topic: 'audited/1', ...hidden }] });
+  const found = async (match: string) => (await askOf(node, AUDIT_LIST, { match })).items.length;
+  await eventually('both are written', async () => (await found('audited/')) === 2);
+  assert.equal(await found('hidden'), 0);
 });
