@@ -145,7 +145,8 @@ test('publish: each message of a batch gets its place or its error, and a mistyp
 
 test('explain: a subscriber learns that a rule refuses the publisher, and withheld messages stay counted on any shard', async (context) => {
   const broker = await BrokerProcess.start(context);
-  await said(broker, 'acl', 'add', 'no-writes', 'deny', 'plant/closed', '--action', 'publish', '--allow-rest');
+  await said(broker, 'acl', 'add', 'no-writes', 'deny', 'plant/closed', '--action', 'publish', '--allow-rest', '--create-only');
+  assert.match((await run(broker, 'acl', 'add', 'no-writes', 'allow', '#', '--create-only', '--yes')).err, /already exists/);
   await said(broker, 'acl', 'add', 'no-reads', 'deny', 'plant/secret', '--action', 'subscribe');
   const reader = await connect(context, broker, 'reader');
   await reader.subscribe('plant/#', 0);

@@ -3,7 +3,6 @@ import { ACL_RULE_CREATE, ACL_RULES, type AclRule } from '../../../admin/questio
 import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
 import { RULE_DELETE_TEST, RULE_PUT_TEST } from '../../../admin/questions/rule-tests.js';
 import { ACCESS_ACTION_WORDS, isAccessAction } from '../../../base/access-actions.js';
-import { printable } from '../columns.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
@@ -28,6 +27,7 @@ interface AddFlags extends TenantFlag, YesFlag, DryRunFlag {
   readonly retain: AclRule['retain'];
   readonly order: number;
   readonly allowRest?: boolean;
+  readonly createOnly?: boolean;
 }
 
 export const ACL: VerbGroup = {
@@ -69,6 +69,7 @@ export const ACL: VerbGroup = {
           .default('any'),
         new Option('--order <number>', 'priority: the matching rule with the lowest order decides').argParser(wholeNumber).default(100),
         new Option('--allow-rest', 'also add rules that allow all other resources of this kind to all clients, and keep AMQP open'),
+        new Option('--create-only', 'fail if the rule exists, instead of replacing it; --allow-rest then applies only to a first rule'),
         dryRun(),
         new Option('-y, --yes', 'do not warn or pause before a first rule, or one that cuts off connected clients'),
       ],
@@ -77,7 +78,7 @@ export const ACL: VerbGroup = {
         "acl add no-guests deny '#' --address 192.168.7.0/24 --order 1 --dry-run",
         "acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
       ],
-      covers: [ACL_RULES.put, FIRST_RULE_TEST, RULE_PUT_TEST],
+      covers: [ACL_RULES.put, ACL_RULE_CREATE, FIRST_RULE_TEST, RULE_PUT_TEST],
       faultOf: ([, permission], { user, role, client, address }) => {
         if (!isPermission(permission)) return 'the second argument must be allow or deny';
         return [user, role, client, address].filter((given) => given !== undefined).length > 1
@@ -91,18 +92,11 @@ export const ACL: VerbGroup = {
         };
         if (flags.dryRun === true && flags.allowRest === true) return await showRestPreview(call, rule);
         if (flags.dryRun === true) return await showPreview(call, await previewPut(call, rule));
-        if (flags.allowRest === true || (flags.yes !== true && (await warnOfRule(call, rule))))
-          await allowTheRest(call, rule, flags.yes === true);
+        const allowRest = flags.allowRest === true || (flags.yes !== true && (await warnOfRule(call, rule)));
+        if (flags.createOnly === true) return await tellDone(call, ACL_RULE_CREATE, { ...rule, allowRest });
+        if (allowRest) await allowTheRest(call, rule, flags.yes === true);
         return await tellDone(call, ACL_RULES.put, { ...rule, expected: null });
       },
-    }),
-    questionVerb('acl create', ACL_RULE_CREATE, {
-      examples: [
-        "acl create no-commands deny 'cmd/#' --allow-rest",
-        `acl create ann-reads allow 'site/#' --principal '{"kind": "user", "value": "ann"}' --actions subscribe`,
-        "acl create own-topics allow 'devices/${clientid}/#' --tenant acme -o json",
-      ],
-      text: ({ text }) => `${printable(text)}\n`,
     }),
     ACL_TEST,
     verb<TenantFlag & YesFlag & DryRunFlag>({
