@@ -95,7 +95,7 @@ test('publish: a command carries its MQTT 5 properties, and explain lists who ha
     /MQTT sessions: 1 waiting, 1 sent, 1 unknown, 2 acknowledged\n.*\naway +offline +waiting\s+Showing 1 of 5/,
   );
   const missing = await run(broker, ...explain.slice(0, -1), String(place.offset + 1));
-  assert.match(missing.err, /RMQ-1023 .*no committed message/);
+  assert.match(missing.err, /RMQ-1023 .*no committed record/);
 });
 
 test('explain: a clean session that raises its QoS from 0 has not acknowledged an earlier message', async (context) => {

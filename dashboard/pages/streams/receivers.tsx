@@ -1,6 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
 import type { MessageExplanation } from '../../../src/admin/questions/message-explain.js';
-import type { MessageState } from '../../../src/base/message-states.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -12,6 +11,8 @@ import { ClientLink } from '../clients/client-link.js';
 
 /** An answer takes seconds if a whole fleet has subscribed. */
 const AGAIN_MS = 30_000;
+type MessageState = MessageExplanation['items'][number]['state'];
+
 const TONES: Readonly<Record<MessageState, Tone>> = {
   dropped: 'bad',
   withheld: 'bad',

@@ -36,7 +36,7 @@ export const EXPLAIN_VERB: Verb = {
         new Option('--state <state>', 'with a place: only the sessions in this state').choices(MESSAGE_STATES).conflicts(['topic', 'sink']),
         limit(),
       ],
-      examples: [ofClient.examples[0], 'explain --stream commands --partition 0 --offset 42 --state waiting', ...ofSinks.examples],
+      examples: [ofClient.examples[0], 'explain --stream commands --partition 0 --offset 42 --state waiting', ofSinks.examples[1]],
       prepare: (args, flags) => {
         if (flags.topic === undefined && flags.stream === undefined) return "required option '--topic <topic>' not specified";
         const { tenant, stream, partition, offset, client: clientId, state } = flags;

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { extname } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { SCHEMA_BIND, SCHEMA_UNBIND } from '../../admin/questions/schema-bindings.js';
+import { SCHEMA_FAULTS } from '../../admin/questions/schema-faults.js';
 import {
   SCHEMA_CONFIGURE,
   SCHEMA_DELETE,
@@ -140,6 +141,9 @@ export const SCHEMA_VERBS: VerbGroup = {
     }),
     questionVerb('schema unbind', SCHEMA_UNBIND, {
       examples: ['schema unbind telemetry', 'schema unbind telemetry --yes', 'schema unbind orders --tenant acme'],
+    }),
+    questionVerb('schema faults', SCHEMA_FAULTS, {
+      examples: ['schema faults telemetry', 'schema faults telemetry -o json', 'schema faults orders --tenant acme'],
     }),
     questionVerb('schema configure', SCHEMA_CONFIGURE, {
       args: ['subject'],

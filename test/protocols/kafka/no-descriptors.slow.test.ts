@@ -4,11 +4,13 @@ import { test } from 'node:test';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
+import { said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, numbered, produceOf } from './requests.js';
 
-const TOPIC = 'mqtt';
+/** It takes no MQTT topics, because the search for their last values would open its old segments in the background. */
+const TOPIC = 'orders';
 /** More than stay open. */
 const SEGMENTS = 30;
 const skip: string | false = spawnSync('prlimit', ['--version']).status === 0 ? false : 'needs prlimit';
@@ -18,9 +20,11 @@ test('kafka: while no file can be opened, who needs an old segment is told to tr
     context,
     'runtime.shards=3',
     'journal.segment_bytes=1MiB',
+    'journal.compression_rate=0', // It would open the old segments again.
     'kafka.tcp.enabled=true',
     'kafka.tcp.port=0',
   );
+  await said(broker, 'stream', 'create', TOPIC, '--partitions', '1');
   const client = await KafkaClient.connect(broker.portOf('kafka.tcp'));
   const produce = async (records: Uint8Array): Promise<number> =>
     (await client.ask(PRODUCE, 9, produceOf(TOPIC, 0, records))).responses[0].partitionResponses[0].errorCode;

@@ -18,7 +18,7 @@ const GROUPS = Array.from({ length: 16 }, (_, group) => group);
 function openFront(shards: number) {
   const durable = new DurableSession(1);
   for (const group of GROUPS) durable.cursors.at(group, 1);
-  const session = { durable, slot: 0, isCongested: false, queue: null } as unknown as Session;
+  const session = { durable, identity: null, slot: 0, isCongested: false, queue: null } as unknown as Session;
   const spare: (() => void)[] = [];
   const sent: [to: number, groups: number[]][] = [];
   const journal = {

@@ -53,8 +53,8 @@ test('short rows: every option of a subscription comes back, and a row with a wi
     expirySeconds: 0xffff_ffff,
     endsAtMs: Number.POSITIVE_INFINITY,
     subscriptions: [
-      { filter: 'a/#', options },
-      { filter: 'b', options: plain },
+      { filter: 'a/#', options, sinceMs: 1_600_000_000_000 },
+      { filter: 'b', options: plain, sinceMs: 0 },
     ],
     will: null,
     willAtMs: 0,

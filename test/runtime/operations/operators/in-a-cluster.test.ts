@@ -83,11 +83,12 @@ test('cluster answers: an offline session is shown while another node is down', 
   await assert.rejects(members[0].ask(CLIENT_DETAILS, { clientId: 'other' }), /node n3 does not answer; the other shards have no client/);
 });
 
-test('cluster answers: an operator publishes through a front of the node that is asked', async (context) => {
+test('cluster answers: an operator publishes what no stream stores through a front of the node that is asked', async (context) => {
   const { views, members } = await fakeMembers(context);
-  views.reply = () => 'published';
+  const replies = [[null], [{ outcome: 'published', place: null, hasSubscribers: true }]];
+  views.reply = () => replies.shift();
   await members[2].ask(PUBLISH, { topic: 'a', payload: 'x' });
-  assert.deepEqual(views.asked, [30_000]);
+  assert.deepEqual(views.asked, [30_000, 30_000]);
 });
 
 test('cluster answers: a node that becomes a member asks the cluster from then on', async (context) => {

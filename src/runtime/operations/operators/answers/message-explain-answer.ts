@@ -43,7 +43,7 @@ async function locate(node: AskedNode, { tenant, stream: name, partition, offset
   if (located !== null) return located;
   if (partition < stream.partitions && silent.includes(node.shardOfPartition(stream.id, partition)))
     throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)})`);
-  throw new BrokerError('RMQ-1023', '(there is no committed message at this stream, partition and offset)', {
+  throw new BrokerError('RMQ-1023', '(there is no committed record at this stream, partition and offset)', {
     cure: 'Check the place with robust-ctl stream read. The record may have been deleted, or belong to an open or aborted transaction',
   });
 }

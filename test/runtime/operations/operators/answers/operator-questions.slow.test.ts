@@ -237,7 +237,10 @@ test('operator questions: a message that an operator publishes goes the way of a
     for (const client of [one, two]) await client.subscribeAsync('o/#', { qos: 1 });
     for (const qos of [0, 1, 2] as const) {
       const both = Promise.all([nextMessage(one), nextMessage(two)]);
-      assert.match((await ask(node, PUBLISH, { topic: `o/${qos}`, payload: 'hello', qos })).text, /^published 5 bytes to o\/\d$/);
+      assert.match(
+        (await ask(node, PUBLISH, { topic: `o/${qos}`, payload: 'hello', qos })).text,
+        /^published 5 bytes to o\/\d(?: \(stream mqtt, partition \d+, offset \d+\))?$/,
+      );
       assert.deepEqual(await both, [`o/${qos} hello`, `o/${qos} hello`]);
     }
     const rich = new Promise<mqtt.IPublishPacket>((resolve) => one.once('message', (_topic, _payload, packet) => resolve(packet)));

@@ -51,7 +51,7 @@ test('share groups: an operator resets and deletes a group once its members have
   await assert.rejects(askOf(node, GROUP_DELETE, { group: 'print' }), /has members/);
   await leave();
   const { items } = await askOf(node, GROUP_RESET, { group: 'print', to: 'shift', value: -1 });
-  assert.deepEqual(items, [{ topic: 'print', partition: 0, before: 2, offset: 1, lag: 14 }]);
+  assert.deepEqual(items, [{ topic: 'print', partition: 0, before: 2, offset: 1, start: 0, lag: 14 }]);
   assert.deepEqual(await offsetsOf(client, 'print'), [[1, 14]], 'the accepted records count again');
   await askOf(node, GROUP_DELETE, { group: 'print' });
   assert.deepEqual((await askOf(node, GROUP_LIST, { match: 'print' })).items, []);

@@ -47,7 +47,7 @@ test('a running sink is seen by explain, the list of consumers, metrics and alar
   assert.match(await said(node, 'explain', '--topic', 'plant/wrong'), /offset 3.*hook: dead-letter.*no such device/s);
   assert.match(await said(node, 'explain', '--stream', 'plant', '--partition', '0', '--offset', '5'), /hook: waiting.*unavailable.*503/s);
   await assert.rejects(verdictAt(6), /no committed record/);
-  await assert.rejects(said(node, 'explain', '--stream=plant'), /either a topic/);
+  await assert.rejects(said(node, 'explain', '--stream=plant'), /a record is named by --stream, --partition and --offset/);
   await assert.rejects(said(node, 'explain', '--tenant=acme', '--topic=plant/wrong'), /RMQ-1023/);
 
   const consumers = async (ask: object): Promise<string> =>
