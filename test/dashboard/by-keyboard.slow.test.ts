@@ -146,7 +146,7 @@ test('keyboard: records are looked through, found and followed', { skip: NO_BROW
   await client.publishAsync('sought', '{"again":"a needle"}', { qos: 1 });
   await page.getByText(/^2 shown/).waitFor();
   await keys.goTo('group', 'Records');
-  await keys.press('Tab', 'Enter');
+  await keys.press('Tab', 'Tab', 'Enter'); // The first stop is the link to the record's receivers.
   await page.getByText('"again": "a needle"').waitFor();
 });
 

@@ -195,6 +195,8 @@ const OPERATIONS: readonly Operation[] = [
   subscribing('$replay/ of one topic', (topic) => `$replay/earliest/${topic}`, true),
   subscribing('$replay/ of #', () => '$replay/earliest/#', true),
   subscribing('$replay/ of the last messages', (topic) => `$replay/last/${wide(topic)}`, true),
+  subscribing('$latest/ with new messages', (topic) => `$latest/${wide(topic)}`),
+  subscribing('$latest/ of #', () => '$latest/#', true),
   {
     request: 'SUBSCRIBE',
     variant: 'records of Kafka producers',
