@@ -66,6 +66,8 @@ const KINDS = Object.values(PIECES);
 const LONG_EVERY = 200;
 const LONGER_NAME = 600;
 const BYTES_EVERY = 25;
+/** The default of `mqtt.topic_levels_max`. */
+const LEVELS_MAX = 128;
 
 export interface Strange {
   /** As a payload. */
@@ -103,7 +105,7 @@ function pickOf(pieces: readonly string[], random: Random): string {
 /** No wildcards, control characters or non-characters (MQTT 5.0 §1.5.4, §4.7), and no topic of the server. */
 function nameOf(text: string): string {
   const name = text.replace(/[\p{Cc}\p{Noncharacter_Code_Point}+#]/gu, '').replace(/^\$/, '');
-  return wellFormed(name.slice(0, 15_000));
+  return wellFormed(name.slice(0, 15_000).split('/', LEVELS_MAX).join('/'));
 }
 
 /** Half of a pair, as a cut leaves it, becomes U+FFFD. */
