@@ -20,6 +20,20 @@ const EXCUSES: readonly Fault[] = [
  */
 const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link', 'resize', 'kill-node', 'restart-node', 'cut'];
 
+/** Requests wait this long for a lane's leader (src/runtime/cluster/member/lane-outages.ts). */
+const LEADERLESS_MS = 8000;
+
+/** A lane is down for a node whose link to its leader has ended during a pause that outlasts the wait for a leader. */
+export function mayLaneBeDown({ faults }: History, nowMs: number): boolean {
+  return faults.some(
+    (pause) =>
+      pause.kind === 'pause-shard' &&
+      nowMs >= pause.fromMs + LEADERLESS_MS &&
+      nowMs <= pause.toMs + DISK_LOOK_MS &&
+      faults.some(({ kind, fromMs, toMs }) => NOTICED_AFTER_PAUSE.includes(kind) && fromMs <= nowMs && toMs >= pause.fromMs),
+  );
+}
+
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
 export function checkRefusals({ messages, faults }: History): Finding[] {
   return messages

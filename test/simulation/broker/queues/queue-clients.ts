@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type Consumer, type Delivery, QUEUE_DEFAULTS, type QueueOptions, type Settlement } from '../../../../src/broker/queues/ports.js';
 import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.js';
 import { messageOf, QueueEngine, SHARED, textOf } from '../../../broker/queues/queue-engine.js';
+import { mayLaneBeDown } from '../checkers/refusals.js';
 import { type History, NEVER } from '../history.js';
 import type { Actor } from '../scheduler.js';
 import { DEAD, type Enqueued, type QueueDelivery } from './queue-history.js';
@@ -167,7 +168,10 @@ class QueueClient {
       onDeliveries: (deliveries) => {
         for (const delivery of deliveries) this.#onDelivery(queue, consumer, delivery);
       },
-      onEnded: (why) => assert.fail(`a consumer of ${queue} was ended: ${why}`),
+      onEnded: (why) => {
+        assert.ok(why === 'unavailable' && mayLaneBeDown(this.#history, this.#thread.nowMs), `a consumer of ${queue} was ended: ${why}`);
+        if (this.#consumers.get(queue) === consumer) this.#consumers.delete(queue);
+      },
     });
     this.#consumers.set(queue, consumer);
     consumer.grant(1 + this.#thread.random.below(8));

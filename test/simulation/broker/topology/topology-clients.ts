@@ -7,6 +7,7 @@ import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.j
 import { messageOf, QueueEngine } from '../../../broker/queues/queue-engine.js';
 import { bind, deleteExchange, exchange, linesOf, policy, queue, unbind, VHOST } from '../../../protocols/amqp/topology/changes.js';
 import { Stored } from '../../../protocols/amqp/topology/stored.js';
+import { mayLaneBeDown } from '../checkers/refusals.js';
 import type { History } from '../history.js';
 import type { Actor } from '../scheduler.js';
 
@@ -209,8 +210,10 @@ class TopologyClient {
     this.topology.change(VHOST, change, (result) => {
       this.unanswered -= 1;
       this.#ledger.history.topology.changes += 1;
+      const expected = ['NOT_FOUND', 'RESOURCE_ERROR'];
+      if (mayLaneBeDown(this.#ledger.history, this.#thread.nowMs)) expected.push('RESOURCE_LOCKED');
       if (!(result instanceof Refusal)) onMade();
-      else if (!['NOT_FOUND', 'RESOURCE_ERROR'].includes(result.reply)) this.#ledger.report('refused', result.text);
+      else if (!expected.includes(result.reply)) this.#ledger.report('refused', result.text);
     });
   }
 
