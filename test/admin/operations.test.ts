@@ -34,7 +34,7 @@ const RELEASED = {
   'operator own audited': `
     amqp-connection-close amqp-publish(payload,properties) amqp-queue-move
     amqp-queue-purge amqp-take client-disconnect follow(payload) group-reset
-    mqtt-ban-delete mqtt-ban-put mqtt-client-disconnect mqtt-delayed-cancel mqtt-delayed-clear mqtt-follow(payload) mqtt-publish(payload)
+    mqtt-ban-delete mqtt-ban-put mqtt-client-disconnect mqtt-delayed-cancel mqtt-delayed-clear mqtt-follow(payload) mqtt-publish(payload,correlationData)
     mqtt-retained-clear mqtt-retained-delete mqtt-session-delete mqtt-subscription-add mqtt-subscription-remove sink-pause sink-resume
     sink-retry sink-skip source-pause source-resume stream-produce(key,payload,headers)`,
   'admin none': `

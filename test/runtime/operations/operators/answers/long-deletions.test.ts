@@ -21,7 +21,8 @@ function slowToClear(): AskedNode {
     rounds += 1;
     return { bodies: [[0, { deleted: 100, places: rounds < 40 ? [{ group: 0 }] : [], isRefused: false }]], silent: [] };
   };
-  return { askAll, shards: { plan: null }, clock: { monotonicMs: () => rounds * 1000 } } as unknown as AskedNode;
+  const clock = { monotonicMs: () => rounds * 1000, nowMs: () => rounds * 1000 };
+  return { askAll, shards: { plan: null }, catalogue: firstTables(), clock } as unknown as AskedNode;
 }
 
 /** Each device has a user, a rule that allows and one that denies. Each change of the catalogue takes a second. */
