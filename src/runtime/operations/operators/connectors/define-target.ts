@@ -106,7 +106,8 @@ function entriesOf(table: ConnectorAsk['options'] = {}): [string, string | null]
 /** An unknown name is not repeated, because it may be the secret itself. */
 function findSecret({ reader, tenant }: Draft, key: string, name: string): SecretValue {
   const secret = reader.get('secret', { tenant, name });
-  if (secret === null) throw invalid(`the secret that is named for ${key} does not exist; \`robust-ctl secret set NAME\` creates it`);
+  if (secret === null)
+    throw invalid(`the secret that is named for ${key} does not exist`, 'Create it first; `robust-ctl secret set NAME` does that');
   return secret;
 }
 
@@ -115,7 +116,9 @@ function bind(draft: Draft, secret: SecretValue, key: string, connector: string,
   if (owner !== '' && owner !== connector) throw invalid(`the secret "${name}" belongs to the connector "${owner}"`);
   if (secret.endpoint === '') draft.put('secret', { ...secret, endpoint });
   else if (secret.endpoint !== endpoint) {
-    const how = owner === '' ? `: ${commandLine(draft.tenant, ['secret', 'set', name, '--for', endpoint])}` : ', or unset it';
-    throw invalid(`${key} was given for ${secret.endpoint}; for another server give it again${how}`);
+    const command = commandLine(draft.tenant, ['secret', 'set', name, '--for', endpoint]);
+    const cure =
+      owner === '' ? `Set the secret again for ${endpoint}; this does it: ${command}` : 'For another server give it again, or unset it';
+    throw invalid(`${key} was given for ${secret.endpoint}`, cure);
   }
 }

@@ -66,8 +66,8 @@ export function notFound(noun: string, name: string): BrokerError {
   return new BrokerError('RMQ-1023', `(${noun} "${name}")`, { cure: `\`robust-ctl ${noun} list\` shows what exists` });
 }
 
-export function invalid(why: string): BrokerError {
-  return new BrokerError('RMQ-1047', `(${why})`);
+export function invalid(why: string, cure?: string): BrokerError {
+  return new BrokerError('RMQ-1047', `(${why})`, cure === undefined ? {} : { cure });
 }
 
 export function refused(why: string, cure: string): BrokerError {
