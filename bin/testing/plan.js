@@ -23,10 +23,10 @@ const SHARING_MS_MAX = 120_000;
 const GUESS_MS = 1000;
 const SLOW_GUESS_MS = 20_000;
 /**
- * These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. A split
- * beside other jobs can pause its lane for 8 seconds, after which publishes are refused.
+ * These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. A split, or
+ * the move of a lead, beside other jobs can pause its lane for 8 seconds, after which publishes are refused.
  */
-const ALONE = /^test\/cluster\/(faults\/.*|outage|split)\.slow\.test\.ts$/;
+const ALONE = /^test\/cluster\/(faults\/.*|outage|rolling-restart|split)\.slow\.test\.ts$/;
 /** These change the environment of their process, which other files would see while they load. */
 const OWN_PROCESS = ['test/library/start.slow.test.ts'];
 /** A change to one of these may affect every test. */
