@@ -179,7 +179,7 @@ export function openedOf<Value = number>(fields: FormData): NoInfer<Value> {
   return JSON.parse(textOf(fields, 'expected'));
 }
 
-/** What a form has done, in a sentence. Bad news is a warning. */
+/** The result of a form, as a sentence or a warning. */
 export type Outcome = string | { readonly warning: string };
 
 export function OutcomeText({ of }: { readonly of: Outcome }): JSX.Element {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
@@ -105,4 +106,15 @@ test('evacuation: an unknown node and a rate of 0 are refused, and change nothin
   await assert.rejects(ctlAt(broker.dataPath, 'node', 'evacuate', 'n2'), /RMQ-1023 .*node "n2"/);
   await assert.rejects(ctlAt(broker.dataPath, 'node', 'evacuate', '--rate', '0'), /RMQ-1036 .*rate/);
   assert.deepEqual(await rowOf(broker), ['n1', 'serving', 0, null, null]);
+});
+
+test('evacuation: an interrupted command fails, so that a script does not stop the node', async (context) => {
+  const broker = await BrokerProcess.start(context, ...SETTINGS);
+  await Promise.all(Array.from({ length: 60 }, () => client(context, broker)));
+  const command = spawn('bin/robust-ctl', ['node', 'evacuate', '--rate', '1', '--data-path', broker.dataPath]);
+  const ended = once(command, 'close');
+  await once(command.stdout, 'data');
+  command.kill('SIGINT');
+  assert.deepEqual(await ended, [1, null]);
+  assert.equal((await rowOf(broker))[1], 'evacuating');
 });

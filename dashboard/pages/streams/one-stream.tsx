@@ -170,7 +170,7 @@ function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly
   );
 }
 
-/** What goes with the stream of an AMQP queue. It is only rendered, and so only asks, while its dialog is open. */
+/** Lists the data that is deleted with the stream of an AMQP queue. It sends requests only while its dialog is open. */
 export function StreamLosses({ tenant, name }: { readonly tenant: string; readonly name: string }): JSX.Element {
   const { value: stream } = useAnswer('stream-show', { name, tenant });
   const { value: readers } = useAnswer('consumer-list', { tenant, stream: name, limit: READERS_SHOWN });

@@ -149,7 +149,7 @@ function editedOf(fields: FormData, before: Editable): Editable {
 
 export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamPage; readonly onSaved: () => void }): JSX.Element {
   const { name, tenant, partitions, filters, settings } = stream;
-  // What the form began with, or saved last. Only fields that differ from it are sent.
+  // The settings that the form began with, or saved last. Only fields that differ from them are sent.
   const [saved, setSaved] = useState<Editable>({ ...settings, partitions, filters });
   const [revision, setRevision] = useState(stream.revision);
   const [isLower, setIsLower] = useState(false);

@@ -144,7 +144,7 @@ export const CONNECTORS = {
     title: 'Secrets',
     about: 'Passwords and tokens of sinks and sources. They can be replaced, but are never shown.',
     create: 'Set secret',
-    createAbout: 'This replaces a secret with the same name.',
+    createAbout: 'Connectors can use it by its name. Its value is never shown again.',
     replace: 'Replace',
     replaceAbout: (name: string) => `The connectors that use ${name} connect again with the new value.`,
     deleteAbout: (name: string) => `The secret ${name} is deleted for good.`,

@@ -8,6 +8,7 @@ import {
   WILL_DELAY_SECONDS_DEFAULT,
 } from '../../admin/questions/evacuation.js';
 import { BrokerError } from '../../base/errors.js';
+import { EXIT } from '../command-line.js';
 import { noWait, showChange } from './cluster-progress.js';
 import { columns, numberText, timeText } from './columns.js';
 import { ProgressLine } from './progress-line.js';
@@ -54,7 +55,8 @@ export const EVACUATION_VERBS: VerbGroup['verbs'] = [
       }
       const row = await call.node.put(NODE_EVACUATE, { node, rate, willDelaySeconds: willDelay });
       const text = `node ${row.node} refuses new clients, and closes its connections at ${row.rate} a second`;
-      return await showChange(call, { ...row, text }, wait ? () => follow(call, row.node) : null);
+      const code = await showChange(call, { ...row, text }, wait ? () => follow(call, row.node) : null);
+      return call.terminal.signal.aborted ? EXIT.failure : code;
     },
   }),
   questionVerb('node evacuations', NODE_EVACUATION_LIST, {
